@@ -65,6 +65,8 @@ fn config() -> Config {
             admission: Default::default(),
             propagates_deadline: false,
             writes_fail_fast: false,
+            busy_queue: None,
+            any_needs_copy: false,
             max_siblings: None,
         },
         hints: None,

@@ -6,7 +6,7 @@
 //!
 //! A version's clock determines which versions it supersedes, except under last write wins, where clocks may claim too
 //! much. There, write A precedes write B if A was acknowledged before B was sent, or if B's client had seen A. A read
-//! that returns only A has then missed B.
+//! that returns only A has then missed B, and a read that returns B has not missed A, whatever their timestamps.
 //!
 //! A table holds the newest acknowledgement of each used key. Older ones share a ring buffer, which is searched only
 //! for stale reads and siblings. Acknowledgements that nothing has superseded are also kept outside the buffer. So memory
@@ -32,6 +32,9 @@ pub const DEFAULT_CAPACITY: u32 = 1 << 16;
 
 /// The number of a key's acknowledgements between summaries, unless one supersedes all earlier ones.
 const SUMMARY_INTERVAL: u8 = 16;
+
+/// The number of a key's latest writes whose send times are remembered.
+const MAX_SENT_WRITES: usize = 32;
 
 const NO_PREVIOUS: u32 = 0;
 
@@ -161,6 +164,9 @@ pub struct Staleness {
     /// For each key whose newest acknowledgement does not supersede all others: the others that nothing supersedes.
     unsuperseded: Map<KeyId, Vec<Ack>>,
     pub(crate) deletes: SentDeletes,
+    /// The latest writes of each key and when they were sent, if their timestamps may be out of order. A read
+    /// may return one of them before its acknowledgement, or without any.
+    sent_writes: Option<KeyMap<Vec<(OpId, SimTime)>>>,
 }
 
 impl Staleness {
@@ -195,7 +201,30 @@ impl Staleness {
             tips: None,
             unsuperseded: Map::default(),
             deletes: SentDeletes::default(),
+            sent_writes: None,
         }
+    }
+
+    /// Makes [`Staleness::on_write_sent`] record writes.
+    pub(crate) fn track_sent_writes(&mut self) {
+        self.sent_writes = Some(KeyMap::default());
+    }
+
+    #[inline]
+    pub(crate) fn on_write_sent(&mut self, now: SimTime, key: KeyId, op: OpId) {
+        let Some(sent_writes) = &mut self.sent_writes else { return };
+        let writes = sent_writes.get_or_insert_with(key, Vec::new);
+        if writes.len() == MAX_SENT_WRITES {
+            writes.remove(0);
+        }
+        writes.push((op, now));
+    }
+
+    /// Returns whether the write that a read returned was sent after `ack`. Last write wins only.
+    #[cold]
+    fn was_sent_after(&self, key: KeyId, read: LwwRead, ack: &Ack) -> bool {
+        let mut writes = self.sent_writes.iter().filter_map(|sent_writes| sent_writes.get(key)).flatten();
+        writes.any(|&(op, sent_at)| op == read.put && ack.at < sent_at)
     }
 
     #[inline]
@@ -497,15 +526,16 @@ impl Staleness {
         let mut is_newest = true;
         // The versions removed by deletes that the read reflects. Once the tombstones are gone, no version covers them.
         let mut deleted: Vec<&DeletedVersions> = Vec::new();
-        // Under last write wins: when the latest such delete was sent.
-        let mut deleted_until = None;
+        // Under last write wins: when the latest such delete, or the write that the read returned, was sent.
+        let mut replaced_until = None;
         let mut merged = None;
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
                 let is_covered = self.read_covers(read, lww_read, merged.as_deref(), ack)
                     || deleted.iter().rev().any(|past| past.covers(ack.dot))
-                    || Some(ack.at) <= deleted_until
-                    || self.deletes.explains_missing_write(now, key, read, ack);
+                    || Some(ack.at) <= replaced_until
+                    || self.deletes.explains_missing_write(now, key, read, ack)
+                    || lww_read.is_some_and(|read| self.was_sent_after(key, read, ack));
                 if is_newest {
                     verdict.newest_ack = if ack.flags & INITIAL == 0 { Some(ack.at) } else { None };
                     verdict.shows_newest = is_covered;
@@ -524,9 +554,12 @@ impl Staleness {
                 } else {
                     deleted.extend(ack.deleted.as_deref());
                     if lww_read.is_some() && ack.flags & TOMBSTONE != 0 && reflects_delete(read, ack) {
-                        deleted_until = deleted_until.max(Some(ack.began));
+                        replaced_until = replaced_until.max(Some(ack.began));
                     }
                 }
+            }
+            if lww_read.is_some_and(|read| read.put == ack.put) && ack.flags & PRESENT != 0 {
+                replaced_until = replaced_until.max(Some(ack.began));
             }
             if !is_newest && ack.summary.as_ref().is_some_and(|summary| summary.is_seen_by(read)) {
                 return verdict;
@@ -539,7 +572,7 @@ impl Staleness {
                         ack.at <= sent_at
                             && !self.read_covers(read, lww_read, None, ack)
                             && !deleted.iter().any(|past| past.covers(ack.dot))
-                            && Some(ack.at) > deleted_until
+                            && Some(ack.at) > replaced_until
                             && !self.deletes.explains_missing_write(now, key, read, ack)
                     };
                     if let Some(oldest) = self.unsuperseded_acks(key).iter().find(is_missed) {

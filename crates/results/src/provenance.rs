@@ -17,7 +17,7 @@ use dynamo_sim_scenario::source::{Dialect, InDialect, Memory, Source};
 /// The build ID, which identifies what this source simulates and measures. It is a hash of the metric names and of the
 /// files in `tests/golden` that record the expected runs, metrics and stores. When these change, a test in
 /// `tests/compat/stored.rs` prints the new value.
-pub const BUILD: &str = "d4280aeb7037";
+pub const BUILD: &str = "7f23c9b0dba4";
 
 /// The 0.1.0 releases stored no build ID. They are distinguished by format and identified by commit.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";

@@ -247,7 +247,9 @@ impl Scenario {
                 max_n = sets.iter().map(Vec::len).fold(max_n, usize::min);
             }
         }
-        let feasible = candidate_quorums(file_quorums, max_n as u32).into_iter();
+        // A W below `dw` would look cheaper, but waits for just as many acknowledgements.
+        let reaches_dw = |&[n, _, w]: &[u32; 3]| is_fixed[2] || replication.dw.is_none_or(|dw| w >= dw.resolve(n));
+        let feasible = candidate_quorums(file_quorums, max_n as u32).into_iter().filter(reaches_dw);
         let points = feasible
             .filter(|quorums| (0..3).all(|index| !is_fixed[index] || quorums[index] == file_quorums[index]))
             .map(|quorums| {

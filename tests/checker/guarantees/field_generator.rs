@@ -75,6 +75,19 @@ const EXTRA_OPTIONS: &[RandomOption] = &[
     ("cluster.hints_in_flight", 30, r#"[{"shared":{"count":4}}]"#),
     ("cluster.transfer.sources", 30, r#"["nearest"]"#),
     ("cluster.ring", 40, r#"[{"owners":["n1","n2","n3","n4","n5"]}]"#),
+    ("cluster.replication.dw", 20, r#"[1, 2, "quorum", "all"]"#),
+    (
+        "cluster.coordination",
+        20,
+        r#"[{"write_coordinator":"polled","busy_queue":1,"own_copy":"required"}, {"busy_queue":"unlimited","any_needs_copy":true}]"#,
+    ),
+    (
+        "cluster.reads",
+        30,
+        r#"[{"ask":"needed","hedge":"3ms","digests":true,"on_error":"hedge","compares_late_digests":true,
+        "succeeds_without_replicas":true}]"#,
+    ),
+    ("cluster.detector", 30, r#"[{"ping":{"every":"500ms","timeout":"300ms","failures":2,"needs_answer":true}}]"#),
 ];
 
 const FIRST_GROUP_OPTIONS: &[RandomOption] = &[

@@ -163,7 +163,7 @@ fn each_violation_has_cause_and_repeat_command() {
 #[test]
 fn quorums_of_all_replicas_are_never_said_not_to_overlap() {
     let skewed = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "5s",
-      "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" } },
+      "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" }, "versioning": { "last_write_wins": { "tick": "1ns" } } },
       "clients": [{ "count": 2, "arrival": { "closed": { "think": "25ms" } }, "keys": 2, "mix": { "get": 1, "update": 1 } }],
       "chaos": { "faults": ["skew"], "skew": { "by": "2s" } } }"#;
     let check = run_json(&folder(&[("skewed.json", skewed)]), "check skewed.json --seeds 1");

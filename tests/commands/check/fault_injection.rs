@@ -6,9 +6,9 @@ use serde_json::{Value as Json, json};
 use super::harms::{find_harm, run_json};
 use crate::common::{assert_line, config, folder};
 
-/// Clients assign timestamps. A clock that steps back by 2 s gives the later of two writes the older timestamp.
+/// The application assigns timestamps. A clock that steps back by 2 s gives the later of two writes the older timestamp.
 const SKEW: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "3s", "settle": "2s",
-  "cluster": { "nodes": 4, "replication": { "r": "quorum", "w": "quorum" } },
+  "cluster": { "nodes": 4, "replication": { "r": "quorum", "w": "quorum" }, "versioning": { "last_write_wins": { "tick": "1ns" } } },
   "clients": [
     { "name": "readers", "arrival": { "open": { "rate": "50/s" } }, "keys": { "uniform": { "count": 5 } }, "mix": { "get": 1 } },
     { "name": "writers", "arrival": { "open": { "rate": "50/s" } }, "keys": { "uniform": { "count": 5 } }, "mix": { "put": 1 } } ],

@@ -98,7 +98,11 @@ fn lower_w_is_worse_even_if_one_node_may_give_both_acknowledgements() {
     let riak = r#"{ "version": 2, "store": "riak-3", "duration": "200ms", "cluster": { "nodes": 3, "ring": { "owners": ["n1", "n1", "n2", "n3"] } },
      
       "clients": [{ "rate": "50/s", "mix": { "put": 1 } }] }"#;
-    assert_eq!(compare_runs(riak, ["--set w=2", "--set w=1"]), json!({ "copies": [2, 1] }));
+    assert_eq!(
+        compare_runs(riak, ["--set w=2", "--set w=1 --set cluster.replication.dw=1"]),
+        json!({ "copies": [2, 1] })
+    );
+    assert_eq!(compare_runs(riak, ["--set w=2", "--set w=1"]), json!({}), "`dw` is still a quorum");
 }
 
 #[test]

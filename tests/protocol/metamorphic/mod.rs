@@ -4,6 +4,7 @@
 //! `RELATIONS_TIMES=10 cargo test metamorphic:: -- --include-ignored` generates ten times as many cases.
 
 mod bounds;
+mod clocks;
 mod fault_tolerance;
 mod feature_pairs;
 pub mod generator;

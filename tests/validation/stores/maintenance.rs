@@ -6,7 +6,10 @@ use super::*;
 fn timestamp_tie_is_won_by_delete_or_larger_value() {
     let text = |value: &str| with(put("X", "all"), "put.value", value);
     let delete = json!({ "at": "1s", "client": "bob", "delete": { "key": "K", "via": "X", "w": "all" } });
-    for (first, second, winner) in [(text("b"), text("ab"), &["b"][..]), (text("b"), delete, &[])] {
+    // One driver never issues a timestamp twice, so the second write is Bob's.
+    for (first, second, winner) in
+        [(text("b"), with(text("ab"), "client", "bob"), &["b"][..]), (text("b"), delete, &[])]
+    {
         for steps in [[first.clone(), second.clone()], [second, first]] {
             let execution = simulate(one_region(), &[&steps[..], &[with(get("X", "all"), "at", "2s")]].concat());
             assert_eq!(execution.last_read_values(), winner);

@@ -19,6 +19,7 @@ mod membership_rules;
 mod placement;
 mod random_changes;
 mod reads;
+mod requests;
 mod riak;
 mod riak_measured;
 mod seed_nodes;

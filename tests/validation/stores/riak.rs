@@ -141,6 +141,7 @@ fn discarded_sibling_counts_as_lost_unlike_lww_overwrite() {
 #[test]
 fn put_is_forwarded_to_replica_that_answers_poll() {
     let scenario = with(with(riak_scenario(), "cluster.coordination", Json::Null), "cluster.detector", Json::Null);
+    let scenario = with(scenario, "cluster.replication.dw", 1);
     for paused in [["A", "B"], ["A", "C"], ["B", "C"]] {
         let pause = json!({ "at": "0s", "pause": { "nodes": paused } });
         // One hop each for the poll, its response and the forwarded put.

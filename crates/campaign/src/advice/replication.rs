@@ -93,6 +93,8 @@ pub struct ClientLevels {
 #[derive(Clone, Copy, PartialEq)]
 struct UsedLevel {
     answers: RequiredResponses,
+    /// The count that the scenario sets, which `dw` may exceed.
+    declared_count: u32,
     /// The level as the scenario names it, even if it amounts to a count.
     declared: Option<Level>,
     /// Whether the level is the cluster's default rather than the group's own. This keeps the two from being merged
@@ -109,7 +111,13 @@ impl ClientLevels {
                 let (count, level) = [quorums.r, quorums.w][side];
                 let is_inherited = count.is_none() && level.is_none();
                 let declared = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
-                UsedLevel { answers: replicas.required_responses(quorums)[side], declared, is_inherited }
+                let declared_count = replicas.declared_responses(quorums)[side].count;
+                UsedLevel {
+                    answers: replicas.required_responses(quorums)[side],
+                    declared_count,
+                    declared,
+                    is_inherited,
+                }
             };
             let groups = spec.clients.iter().filter(|group| reads_and_writes(group)[side]);
             let mut distinct = Vec::new();
@@ -128,9 +136,10 @@ impl ClientLevels {
 
     /// Returns the combined N, R and W. If groups differ, R and W are those that wait for the fewest responses.
     pub fn replication(&self, nodes: usize) -> Replication {
-        let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|level| level.answers.count).expect("it has one");
+        let weakest =
+            |side: &Vec<UsedLevel>| *side.iter().min_by_key(|level| level.declared_count).expect("it has one");
         let levels = self.sides.each_ref().map(weakest);
-        let [r, w] = levels.map(|level| level.answers.count as u8);
+        let [r, w] = levels.map(|level| level.declared_count as u8);
         let levels = levels.map(|level| level.declared);
         Replication { n: self.n, r, w, quorum: self.quorum, nodes, levels, overlap: self.overlap() }
     }
@@ -139,7 +148,7 @@ impl ClientLevels {
     pub fn labels(&self) -> [String; 3] {
         let [r, w] = self.sides.each_ref().map(|side| {
             let labels: Vec<String> =
-                side.iter().map(|level| quorums::level_label(level.answers.count, level.declared)).collect();
+                side.iter().map(|level| quorums::level_label(level.declared_count, level.declared)).collect();
             if labels.iter().all(|label| *label == labels[0]) {
                 labels[0].clone()
             } else {

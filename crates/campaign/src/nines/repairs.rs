@@ -102,6 +102,7 @@ impl RepairTimeCache {
         let replication = &mut spec.cluster.replication;
         replication.r = 1;
         replication.w = 1;
+        replication.dw = None;
         replication.read_level = None;
         replication.write_level = None;
         if let Some((_, cached)) = self.0.iter().rfind(|(other, _)| *other == spec) {

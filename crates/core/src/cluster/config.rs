@@ -3,6 +3,7 @@
 
 #![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
+mod clocks;
 mod faults;
 
 use std::sync::Arc;
@@ -411,19 +412,6 @@ impl RunConfig {
     /// Returns the bit of a built-in window in an operation's window mask, or 0 if the run has no such window.
     pub fn window_mask(&self, span: WindowSpan) -> u64 {
         self.windows.iter().position(|window| window.span == span).map_or(0, |index| 1 << index)
-    }
-
-    /// Returns the shortest time after which a replica may have purged a tombstone, allowing for clock skew; `None` if
-    /// tombstones are kept forever.
-    pub(crate) fn min_tombstone_lifetime(&self) -> Option<Span> {
-        let crate::protocol::config::Deletes::Tombstone { keep, .. } = self.node.deletes else {
-            return Some(Span::ZERO);
-        };
-        let skews = self.steps.iter().map(|step| match step.action {
-            Action::Fault(Fault::Skew { by, .. }) => by.unsigned_abs(),
-            _ => 0,
-        });
-        Some(Span(skews.fold(keep?.0, u64::saturating_sub)))
     }
 
     /// Returns an upper estimate of a read latency percentile for `groups`, without faults or queueing, if a read takes

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use crate::cluster::clients::clock::ClientClock;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::kernel::digest::Digest;
@@ -56,15 +57,6 @@ pub(super) trait NodeListener {
     /// Called when a node has finished the repair with the id `repair_id`. `missed` lists the peers that the repair had
     /// to skip.
     fn on_repair_finished(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]);
-}
-
-/// The clock of a group of clients.
-#[derive(Clone, Copy, Default, Debug)]
-pub(super) struct ClientClock {
-    /// The offset of the clock from simulated time, in nanoseconds. It is negative if the clock is behind.
-    pub offset_ns: i64,
-    /// The number of writes that took their timestamp from this clock while it was skewed.
-    pub skewed_timestamps: u64,
 }
 
 /// The state that clients, script and faults share.
@@ -162,6 +154,10 @@ impl<'a> Environment<'a> {
             Some(id)
         });
         let coordinators = coordinators.collect();
+        let clock_origin = config.clock_origin();
+        for node in &mut nodes {
+            node.hardware.clock_origin = clock_origin;
+        }
         let transport = Transport::new(config, coordinators);
         if matches!(config.node.reads.order, ReadOrder::Nearest | ReadOrder::Latency { .. }) {
             shared.geography.set_distances(transport.region_round_trips(config));
@@ -190,7 +186,7 @@ impl<'a> Environment<'a> {
             quiescence: Quiescence::new(config, transport.network.has_no_random_loss()),
             startups: BTreeMap::new(),
             transport,
-            client_clocks: vec![ClientClock::default(); config.groups.len() + config.scripted.len()],
+            client_clocks: vec![ClientClock::new(clock_origin); config.groups.len() + config.scripted.len()],
             cancelled_timers: CancelledTimers::default(),
             stalled_connections: StalledConnections::default(),
             loss_recovery: LossRecovery::new(config),

@@ -85,7 +85,10 @@ fn format_version_order(config: &RunConfig, version: &Version) -> String {
     let dot = version.dot();
     match versioning.scheme {
         Scheme::LastWriteWins if versioning.stamp == StampClock::Lamport => format!("(timestamp {})", version.stamp()),
-        Scheme::LastWriteWins => format!("(timestamp {})", Span(version.stamp())),
+        Scheme::LastWriteWins => {
+            let stamp = config.timestamp_of(version);
+            format!("(timestamp {}{})", if stamp < 0 { "-" } else { "" }, Span(stamp.unsigned_abs()))
+        }
         Scheme::Dotted => format!(
             "(dot {}:{})",
             crate::cluster::script::step_expectations::actor_name(config, dot.actor.node()),

@@ -101,7 +101,7 @@ impl Context<'_> {
 
     /// Returns the time on this node's clock, including its skew, in nanoseconds.
     pub(crate) fn local_clock_ns(&self) -> u64 {
-        self.now.0.saturating_add_signed(self.hardware.skew)
+        self.hardware.clock_at(self.now).0
     }
 
     /// Allocates an operation id for a background exchange, such as gossip or anti-entropy.

@@ -248,11 +248,18 @@ impl StateMachines {
             Message::Gossip(gossip) => self.on_gossip(cx, sender, op, *gossip),
             Message::Exchange(exchange) => self.exchanges.on_message(cx, sender, op, *exchange),
             Message::Reconciliation(message) => self.exchanges.on_reconciliation(cx, sender, op, *message),
-            Message::Probe { .. } => cx.out.send(from, op, attempt, Message::ProbeAck),
-            Message::Poll { request } => cx.out.send(from, op, attempt, Message::PollAck { request }),
-            Message::PollAck { request } => self.requests.end_poll(cx, request, Some(sender)),
+            Message::Probe { .. } => {
+                cx.out.send(from, op, attempt, Message::ProbeAck);
+                ping::return_ping(cx, sender);
+            }
+            Message::Poll { request, key } => {
+                let busy_queue = cx.busy_queue_length(key);
+                cx.out.send(from, op, attempt, Message::PollAck { request, busy_queue })
+            }
+            Message::PollAck { request, busy_queue } => self.requests.on_poll_ack(cx, sender, request, busy_queue),
             Message::Announcement { answers: false } => {
-                cx.out.send(from, op, attempt, Message::Announcement { answers: true })
+                cx.out.send(from, op, attempt, Message::Announcement { answers: true });
+                ping::return_announcement(cx, sender);
             }
             // This response only shows that its sender is alive, which `accept_message` has already recorded.
             Message::Announcement { answers: true } => {}

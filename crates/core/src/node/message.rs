@@ -83,9 +83,10 @@ pub enum Message {
         put: Rc<Put>,
     },
     /// A node that has a put to forward asks whether the receiver is available as its coordinator.
-    Poll { request: RequestId },
-    /// The answer to a `Poll`: the sender is available as a coordinator.
-    PollAck { request: RequestId },
+    Poll { request: RequestId, key: KeyId },
+    /// The answer to a `Poll`: the sender is available as a coordinator. If it is busy, `busy_queue` is the length of
+    /// its queue.
+    PollAck { request: RequestId, busy_queue: Option<u32> },
     /// The receiver of a forwarded put reports whether it coordinates the put.
     ForwardAck {
         request: RequestId,

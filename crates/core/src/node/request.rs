@@ -254,6 +254,9 @@ impl Requests {
         if !cx.shared.has_plain_writes
             && let Message::WriteAck { request, .. } | Message::NotOwner { request, .. } = response
         {
+            if matches!(response, Message::WriteAck { stored: false, .. }) {
+                self.fail_put_without_own_copy(cx, request);
+            }
             self.send_deferred_writes(cx, request);
         }
         match response {

@@ -325,6 +325,8 @@ impl Memory {
 pub struct Hardware {
     /// How far the node's clock is ahead of the true time, in nanoseconds. A negative skew means that it is behind.
     pub skew: i64,
+    /// What a clock without skew reads at the start of the run.
+    pub(crate) clock_origin: SimTime,
     /// The factor by which storage service times are multiplied. Normal speed is 1.
     pub storage_factor: f64,
     /// The kind of disk access that fails, and the probability of each failure. `None` for a healthy disk.
@@ -349,6 +351,7 @@ pub struct Hardware {
 impl Hardware {
     pub(super) const HEALTHY: Hardware = Hardware {
         skew: 0,
+        clock_origin: SimTime::ZERO,
         storage_factor: 1.0,
         disk_error: None,
         has_disk_fault: false,
@@ -362,6 +365,11 @@ impl Hardware {
 }
 
 impl Hardware {
+    /// Returns what the node's clock reads at the true time `now`.
+    pub(crate) fn clock_at(&self, now: SimTime) -> SimTime {
+        SimTime(now.0.wrapping_add(self.clock_origin.0).saturating_add_signed(self.skew))
+    }
+
     pub(crate) fn slow_down_storage(&mut self, by_faults: f64, by_streams: f64) {
         self.storage_fault = by_faults;
         self.storage_streams = by_streams;

@@ -73,6 +73,8 @@ pub(crate) fn config(n: u8) -> Config {
             admission: Default::default(),
             propagates_deadline: false,
             writes_fail_fast: false,
+            busy_queue: None,
+            any_needs_copy: false,
             max_siblings: None,
         },
         hints: None,

@@ -27,7 +27,7 @@ pub enum Scope {
     EachRegion,
     /// Only replies from the key's owners count, and not those from stand-ins.
     Owners,
-    /// A hint counts as a replica, and the write never fails: Cassandra's `ANY`.
+    /// A hint counts as a replica: Cassandra's `ANY`. The write never fails, unless `any_needs_copy` is set.
     HintsToo,
 }
 

@@ -82,6 +82,8 @@ pub(crate) enum Refusal {
     TooFewNodesRemain,
     LeaverIsReceiving,
     OldNodeIsUp,
+    /// The replacement is a seed, and a seed does not stream data when it starts.
+    NewNodeIsSeed,
     /// A member is down that is neither leaving nor ignored.
     MemberDown,
 }

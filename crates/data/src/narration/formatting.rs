@@ -125,6 +125,11 @@ impl TraceFormatter<'_> {
         }
     }
 
+    fn timestamp(&self, version: &Version) -> String {
+        let stamp = self.config.timestamp_of(version);
+        format!("{}{}", if stamp < 0 { "-" } else { "" }, format_instant(SimTime(stamp.unsigned_abs())))
+    }
+
     /// Formats what distinguishes a version from others of its key: a vector clock, a dot, or a timestamp and its
     /// issuer.
     pub fn version_id(&self, version: &Version) -> String {
@@ -136,10 +141,10 @@ impl TraceFormatter<'_> {
                 StampClock::Lamport => format!("stamped {} by {}", version.stamp(), self.actor(dot.actor)),
                 StampClock::Client if !version.is_initial() => {
                     let client = self.session(operation_of(version.write()).session());
-                    format!("stamped {} by {client}", format_instant(SimTime(version.stamp())))
+                    format!("stamped {} by {client}", self.timestamp(version))
                 }
                 StampClock::Node | StampClock::Wall | StampClock::Client => {
-                    format!("stamped {} by {}", format_instant(SimTime(version.stamp())), self.actor(dot.actor))
+                    format!("stamped {} by {}", self.timestamp(version), self.actor(dot.actor))
                 }
             },
         }
@@ -218,7 +223,8 @@ impl TraceFormatter<'_> {
                 format!("{prefix}{what}{}", self.context(&put.context, "context"))
             }
             Message::Poll { .. } => "poll for a coordinator".into(),
-            Message::PollAck { .. } => "available as coordinator".into(),
+            Message::PollAck { busy_queue: None, .. } => "available as coordinator".into(),
+            Message::PollAck { busy_queue: Some(length), .. } => format!("busy, with a queue of {length}"),
             Message::Announcement { .. } => "announces that it is up".into(),
             Message::ForwardAck { .. } => "forwarded write ack".into(),
             Message::GetReply { outcome: Outcome::Ok, siblings, .. } => {

@@ -86,6 +86,8 @@ impl Builder<'_> {
                 propagates_deadline: cluster.coordination.propagates_deadline,
                 writes_fail_fast: cluster.coordination.writes_fail_fast,
                 max_siblings: cluster.coordination.max_siblings.0,
+                busy_queue: cluster.coordination.busy_queue.0,
+                any_needs_copy: cluster.coordination.any_needs_copy,
             },
             hints: cluster.hints.as_on().copied(),
             hints_in_flight: cluster.hints_in_flight,

@@ -185,13 +185,11 @@ fn check_replication(rules: &mut RuleChecker<'_>) {
         let member_count = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("replication factor {n} exceeds the cluster's {member_count}"));
     }
-    if ReplicationFactors::new(spec, rules.name_table)
-        .required_responses(QuorumOverride::default())
-        .iter()
-        .any(|responses| responses.level.is_some())
-    {
+    let [reads, writes] = ReplicationFactors::new(spec, rules.name_table).required_responses(QuorumOverride::default());
+    if reads.level.is_some() || writes.level.is_some() {
         return;
     }
+    let w = w.max(writes.count);
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {
         rules.warn_partial_quorum(
             "cluster.replication",
@@ -400,7 +398,7 @@ fn check_detector(rules: &mut RuleChecker<'_>) {
             rules.require_positive("cluster.detector.phi.window", *window);
             rules.require_nonzero("cluster.detector.phi.heartbeat_every", *heartbeat_every);
         }
-        Detector::Ping { every, timeout, failures, announce_every } => {
+        Detector::Ping { every, timeout, failures, announce_every, needs_answer: _ } => {
             if let Some(period) = announce_every {
                 rules.require_nonzero("cluster.detector.ping.announce_every", *period);
             }

@@ -1,5 +1,7 @@
 //! Validates per-region replication, consistency levels, and the related read and driver settings.
 
+use std::collections::BTreeSet;
+
 use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::humanize::pluralize;
@@ -44,8 +46,12 @@ pub(super) fn check(rules: &mut RuleChecker<'_>) {
     }
     if rules.cx.is_empty() {
         check_quorum_requirements(rules);
+        check_durable_writes(rules);
     }
     check_reads(rules);
+    if let Some(length) = spec.cluster.coordination.busy_queue.0 {
+        rules.require_positive("cluster.coordination.busy_queue", length);
+    }
     if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: TombstoneTtlStart::AllHaveIt }) {
         rules.warn_unused_field(
             "cluster.deletes.tombstone.from",
@@ -262,6 +268,42 @@ fn check_quorum_requirements(rules: &mut RuleChecker<'_>) {
              `regular` and `linearizable` are not asserted"
         );
         rules.warn_partial_quorum("cluster.replication", message);
+    }
+}
+
+/// Checks `dw`, and adds a notice if it makes writes wait for more than their W.
+fn check_durable_writes(rules: &mut RuleChecker<'_>) {
+    const PATH: &str = "cluster.replication.dw";
+    let spec = rules.spec;
+    let replication = &spec.cluster.replication;
+    let Some(dw) = replication.dw else { return };
+    if !(1..=replication.n).contains(&dw.resolve(replication.n)) {
+        let message = format!("must be between 1 and n ({}), got {}", replication.n, dw.resolve(replication.n));
+        return rules.fail(PATH, message);
+    }
+
+    let groups = spec.clients.iter().filter(|group| group.writes()).flat_map(QuorumOverride::all_from_group);
+    let steps = spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
+    let operations = steps.filter_map(|step| step.action.operation());
+    let replicas = ReplicationFactors::new(spec, rules.name_table);
+    let mut raised = BTreeSet::new();
+    for overrides in groups.chain(operations.map(|operation| QuorumOverride::from_operation(&operation))) {
+        let [_, declared] = replicas.declared_responses(overrides);
+        let [_, required] = replicas.required_responses(overrides);
+        if declared.level.is_some_and(|level| level.requirements().count() == Level::MAX_REQUIREMENTS) {
+            let message = format!("cannot be combined with a `w` that lists {} requirements", Level::MAX_REQUIREMENTS);
+            return rules.fail(PATH, message);
+        }
+        if declared.count < required.count {
+            raised.insert((declared.count, required.count));
+        }
+    }
+    if let Some((w, required)) = raised.first() {
+        let message = format!(
+            "writes with W = {w} still wait for {required} acknowledgements, so that W gains nothing; set `dw` to {w} \
+             as well"
+        );
+        rules.notice(NoticeKind::FieldEffect, PATH, message);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_sim_core::kernel::Span;
-use dynamo_sim_core::protocol::{Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
+use dynamo_sim_core::protocol::{Count, Counting, HintsInFlight, PendingReplicaPolicy, Quorum, StampClock};
 use dynamo_sim_core::ring::{Assignment, Boundary, HashKind, Spread};
 use dynamo_sim_core::version::NextCounter;
 
@@ -281,6 +281,8 @@ object! {
         r: u32 as QuorumSizeRepr<u32> and read_level: Option<Level> = 2,
         /// Acknowledgements that a write waits for: a count, or a level.
         w: u32 as QuorumSizeRepr<u32> and write_level: Option<Level> = 2,
+        /// Riak's durable writes: every write also waits for this many acknowledgements, even if its `w` is lower.
+        dw: Option<Count>,
         /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
         /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"`, stand-ins store

@@ -48,7 +48,7 @@ object! {
         /// silent.
         crashed_peers: CrashVisibility = "silent",
         /// Whether a coordinator that is a replica stores a write in parallel with sending it to the others, or stores
-        /// it first.
+        /// it first. With `"required"`, it stores it first, and the put fails if it cannot.
         own_copy: LocalWriteOrder = "together",
         /// Limits the requests that a coordinator admits.
         admission: AdmissionLimits = {},
@@ -59,6 +59,11 @@ object! {
         writes_fail_fast: bool = false,
         /// A put is refused if it would leave its coordinator with more siblings than this.
         max_siblings: OrUnlimited<u32> = "unlimited",
+        /// With a `"polled"` coordinator, a node with this many requests in the key's storage queue leaves the put to a
+        /// node that has fewer.
+        busy_queue: OrUnlimited<u32> = "unlimited",
+        /// Whether a put at the level `"any"` fails if neither a replica nor a hint has stored it.
+        any_needs_copy: bool = false,
     }
 }
 
@@ -390,6 +395,9 @@ choice! {
             /// Nodes announce themselves on restart and at this interval, and only an announcement clears a suspicion,
             /// as in Riak. With `"never"`, any message clears it.
             announce_every: Option<Span> as OrNever = "never",
+            /// Whether only the answer to a ping or an announcement shows that a peer is up, so that a link must work in
+            /// both directions.
+            needs_answer: bool = false,
         },
         /// Like `local`, and suspicion is gossiped.
         gossiped => Gossiped {
@@ -589,7 +597,7 @@ words! {
     SuspectPolicy { Asked = "asked", Skipped = "skipped" }
     RemoteWriteMode { Direct = "direct", Relayed = "relayed" }
     CrashVisibility { Silent = "silent", Refuse = "refuse", Known = "known" }
-    LocalWriteOrder { Together = "together", First = "first" }
+    LocalWriteOrder { Together = "together", First = "first", Required = "required" }
     InitialPeerStatus { Trusts = "trusts", Suspects = "suspects" }
     AdminCommandPolicy { Forced = "forced", Checked = "checked", Queued = "queued" }
     HeartbeatMode { Direct = "direct", Gossiped = "gossiped" }

@@ -34,8 +34,12 @@ mod written {
             /// majority has not found the key (Riak's `notfound_ok` and `basic_quorum`).
             not_found: NotFoundPolicy = "counts",
             /// Whether another replica is contacted when one responds with an error, or the read ends as `refused` once
-            /// too few of the contacted replicas remain.
+            /// too few of the contacted replicas remain. With `"hedge"`, the pending speculative retry counts as one.
             on_error: ReadErrorPolicy = "another",
+            /// Whether read repair also compares the digests that arrive after the reply, within `read_repair.wait`.
+            compares_late_digests: bool = false,
+            /// Whether a `local_quorum` read in a region without replicas succeeds and finds nothing, instead of failing.
+            succeeds_without_replicas: bool = false,
         }
     }
 }
@@ -46,12 +50,57 @@ pub struct ReadsRepr(pub ReadConfig, pub Option<NamedPolicy>);
 
 impl Decode for ReadsRepr {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let written::Reads { ask, order, policy, hedge, digests, not_found, on_error } = Decode::decode(node, cx)?;
-        Some(ReadsRepr(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy))
+        let written::Reads {
+            ask,
+            order,
+            policy,
+            hedge,
+            digests,
+            not_found,
+            on_error,
+            compares_late_digests,
+            succeeds_without_replicas,
+        } = Decode::decode(node, cx)?;
+        Some(ReadsRepr(
+            ReadConfig {
+                ask,
+                order,
+                hedge,
+                digests,
+                not_found,
+                on_error,
+                compares_late_digests,
+                succeeds_without_replicas,
+            },
+            policy,
+        ))
     }
     fn encode(&self) -> Json {
-        let ReadsRepr(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
-        written::Reads { ask, order, policy, hedge, digests, not_found, on_error }.encode()
+        let ReadsRepr(
+            ReadConfig {
+                ask,
+                order,
+                hedge,
+                digests,
+                not_found,
+                on_error,
+                compares_late_digests,
+                succeeds_without_replicas,
+            },
+            policy,
+        ) = self.clone();
+        written::Reads {
+            ask,
+            order,
+            policy,
+            hedge,
+            digests,
+            not_found,
+            on_error,
+            compares_late_digests,
+            succeeds_without_replicas,
+        }
+        .encode()
     }
     fn schema(defs: &mut Definitions) -> Json {
         written::Reads::schema(defs)
@@ -176,6 +225,6 @@ impl Decode for Hedge {
 
 words! {
     NotFoundPolicy { Counts = "counts", Waits = "waits", Majority = "majority" }
-    ReadErrorPolicy { Another = "another", Fail = "fail" }
+    ReadErrorPolicy { Another = "another", Fail = "fail", Hedge = "hedge" }
     HedgeSamples { Reads = "reads", Replies = "replies" }
 }

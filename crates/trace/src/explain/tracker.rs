@@ -423,7 +423,8 @@ impl<'a> WriteTracker<'a> {
             Action::Fault(Fault::Skew { nodes, clients, .. }) => has_clock(nodes, clients),
             _ => false,
         };
-        let stays_ahead = config.node.versioning.stamp == StampClock::Node;
+        let versioning = &config.node.versioning;
+        let stays_ahead = versioning.stamp == StampClock::Node || versioning.has_driver_timestamps();
         self.skews
             .iter()
             .copied()

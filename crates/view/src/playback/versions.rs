@@ -55,7 +55,7 @@ impl<'a> RunEncoder<'a> {
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
             json["stamp"] = encode_table(
                 [("stamp", SignedDelta)],
-                self.created_versions().map(|created| [created.version.stamp() as i64]),
+                self.created_versions().map(|created| [self.config.timestamp_of(&created.version)]),
             )["stamp"]
                 .take();
         }

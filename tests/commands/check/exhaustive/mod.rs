@@ -277,7 +277,7 @@ fn disconnected_node_counts_as_one_fault() {
 fn one_skewed_clock_inverts_order_of_session_writes() {
     let file = json!({
         "version": 2, "store": "cassandra-4.1", "duration": "10s", "chaos": ["skew"],
-        "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" } },
+        "cluster": { "nodes": 3, "replication": { "r": "all", "w": "all" }, "versioning": { "last_write_wins": { "tick": "1ns" } } },
         "clients": [{ "count": 1, "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
         "expect": ["monotonic_writes", "writes_follow_reads"],
     });

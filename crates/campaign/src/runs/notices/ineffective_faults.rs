@@ -10,6 +10,7 @@ use dynamo_sim_core::measure::RunMetrics;
 use dynamo_sim_core::measure::humanize::{pluralize, truncated_list, with_commas};
 use dynamo_sim_core::protocol::StampClock;
 use dynamo_sim_core::version::Scheme;
+use dynamo_sim_core::workload::Routing;
 use dynamo_sim_data::narration::step_name;
 use dynamo_sim_scenario::Setting;
 
@@ -178,7 +179,9 @@ fn explain_ineffective_skew(config: &RunConfig, fault: &FaultResult) -> Option<&
     match versioning.stamp {
         StampClock::Client => clients.is_empty().then_some("timestamps are assigned by clients here, not by nodes"),
         StampClock::Node | StampClock::Wall => {
-            nodes.is_empty().then_some("timestamps are assigned by nodes here, not by clients")
+            let mut groups = clients.iter().filter_map(|group| config.groups.get(group.index()));
+            let coordinates = groups.any(|group| matches!(group.routing, Routing::ClientDriven { .. }));
+            (nodes.is_empty() && !coordinates).then_some("timestamps are assigned by nodes here, not by clients")
         }
         StampClock::Lamport => Some("timestamps are logical (Lamport) counters here"),
     }

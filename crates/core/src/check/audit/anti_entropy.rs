@@ -31,7 +31,7 @@ fn as_exchange<'a>(msg: &PeerMessage<'a>) -> Option<&'a ExchangeMessage> {
 fn has_expired_tombstone(step: &AuditedStep<'_>, msg: &PeerMessage<'_>) -> bool {
     let Some(ExchangeMessage::Keys { items, .. }) = as_exchange(msg) else { return false };
     let mut versions = items.iter().flat_map(|(_, siblings)| siblings.iter());
-    step.local_time(step.node) > step.now && versions.any(|version| step.has_expired(version, step.node))
+    step.node.hardware().skew > 0 && versions.any(|version| step.has_expired(version, step.node))
 }
 
 fn belongs_to_exchange(msg: &PeerMessage<'_>) -> bool {

@@ -157,6 +157,16 @@ impl DetectorAudit {
             *latest = step.now;
         }
         let is_trusted = step.trusts(from);
+        if detector.needs_answer()
+            && !matches!(msg.message, Message::ProbeAck | Message::Announcement { answers: true })
+        {
+            return require!(
+                step,
+                SuspicionsFollowEvidence,
+                !is_trusted || peer.suspected_at.is_none(),
+                "considers {name} up before {name} has answered"
+            );
+        }
         let is_rumoured_down = received_rumours(step).iter().any(|rumour| rumour.node == from && rumour.suspected);
         let is_announced = matches!(msg.message, Message::Announcement { .. });
         let may_be_stale = peer.has_shut_down && !matches!(msg.message, Message::ProbeAck) && !is_announced;

@@ -28,6 +28,8 @@ struct PendingForward {
     tried: SmallVec<NodeId, 2>,
     /// When the current attempt times out.
     due: Option<SimTime>,
+    /// The nodes that have answered the current poll that they are busy.
+    busy: SmallVec<NodeId, 2>,
 }
 
 impl PendingForward {
@@ -77,11 +79,17 @@ pub(super) fn should_coordinate(step: &AuditedStep<'_>) -> bool {
     match step.protocol().coordination.write_coordinator {
         _ if forwarded != RequestId::NONE || step.is_client_coordinator() => true,
         WriteCoordinator::Contacted => true,
+        // The auditor does not track the queues of partitions, so it leaves it to the node whether it is busy.
+        WriteCoordinator::Polled if step.protocol().coordination.busy_queue.is_some() && has_polled(step) => false,
         WriteCoordinator::First => eligible().first() == Some(&step.node_id),
         WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
             eligible().contains(&step.node_id)
         }
     }
+}
+
+fn has_polled(step: &AuditedStep<'_>) -> bool {
+    step.sent.iter().any(|msg| matches!(msg.message, Message::Poll { .. }))
 }
 
 fn put_reply_outcome(step: &AuditedStep<'_>) -> Option<Outcome> {
@@ -116,6 +124,7 @@ impl ForwardingAudit {
                             started_at: step.arrived_at,
                             tried,
                             due: None,
+                            busy: SmallVec::new(),
                         },
                     );
                 } else if let Some(from) = from.as_node() {
@@ -145,7 +154,16 @@ impl ForwardingAudit {
                     self.check_retry(step, forward);
                 }
             }
-            Input::Message { message: Message::PollAck { request: id }, .. } | Input::Timer(Timer::Late(id)) => {
+            Input::Message { from, message: Message::PollAck { request, busy_queue: Some(_) }, .. } => {
+                let Some(forward) = self.0.get_mut(request) else { return };
+                forward.busy.extend(from.as_node());
+                if !step.node.is_request_pending(*request)
+                    && let Some(forward) = self.0.remove(request)
+                {
+                    self.check_retry(step, forward);
+                }
+            }
+            Input::Message { message: Message::PollAck { request: id, .. }, .. } | Input::Timer(Timer::Late(id)) => {
                 if let Some(forward) = self.0.remove(id) {
                     self.check_retry(step, forward);
                 }
@@ -194,7 +212,7 @@ impl ForwardingAudit {
             polls_all,
             "did not ask every node that could coordinate a write whether it was available"
         );
-        if let Some(&Message::Poll { request }) = step.sent.last().map(|msg| msg.message) {
+        if let Some(&Message::Poll { request, .. }) = step.sent.last().map(|msg| msg.message) {
             let deadline =
                 forward.timeout(step).map_or(SimTime::MAX, |timeout| step.now.max(forward.started_at + timeout));
             self.0.insert(
@@ -223,9 +241,10 @@ impl ForwardingAudit {
                 eligible.retain(|node| *node == fastest)
             }
             (WriteCoordinator::Polled, _) => match step.input {
-                Input::Message { from, message: Message::PollAck { .. }, .. } => {
+                Input::Message { from, message: Message::PollAck { busy_queue: None, .. }, .. } => {
                     eligible = from.as_node().into_iter().collect()
                 }
+                _ if !forward.busy.is_empty() => eligible = forward.busy.iter().copied().collect(),
                 Input::Timer(Timer::Late(_)) => {}
                 _ if eligible.is_empty() => {}
                 _ => return self.check_poll(step, forward, &eligible),
@@ -254,6 +273,7 @@ impl ForwardingAudit {
             step.names().node(to)
         );
         forward.tried.push(to);
+        forward.busy.clear();
         let deadline = forward.timeout(step).map(|timeout| step.now.max(forward.started_at + timeout));
         forward.due =
             coordination.forward_timeout().map(|timeout| step.now + timeout).into_iter().chain(deadline).min();

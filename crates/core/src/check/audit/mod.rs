@@ -464,7 +464,7 @@ impl Observer for Auditor<'_> {
                 if !PacingAudit::applies_to(ctx, group) {
                     self.clients.on_op_started(now, op, kind, group);
                 }
-                self.stale_reads.on_op_started(now, op, kind, key);
+                self.stale_reads.on_op_started(now, self.config.node.versioning.scheme, op, kind, key);
             }
             Observation::Finished(finished) => {
                 let ctx = &context_for(Endpoint::client(finished.session));

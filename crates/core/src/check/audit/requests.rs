@@ -27,7 +27,7 @@ use crate::protocol::config::Coordination;
 use crate::protocol::config::{
     Conflicts, LocalWriteOrder, NotFoundPolicy, PendingReplicaPolicy, QuorumSettings, QuorumSettingsId,
 };
-use crate::protocol::level::Scope;
+use crate::protocol::level::{Quota, Scope};
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::{Placement, View};
@@ -239,6 +239,12 @@ fn check_refusal_cause(step: &AuditedStep<'_>, key: KeyId, targets: &Targets, pu
     });
     let has_cause = match (reported, put) {
         (Some(Outcome::TooFewReplicas), _) => targets.may_lack_replicas(step),
+        (Some(Outcome::Ok), None) => {
+            let has_no_replicas = |quota: &Quota| {
+                quota.region.is_some_and(|region| step.protocol().per_region.get(region as usize) == Some(&0))
+            };
+            step.protocol().reads.succeeds_without_replicas && targets.quotas.iter().all(has_no_replicas)
+        }
         (Some(Outcome::Refused), Some(put)) => {
             let mut stored = step.node.versions(key).iter().chain(step.node.hints().of_key(key));
             // A merged clock also conflicts with the writes in the storage queue.
@@ -268,12 +274,20 @@ impl InFlightRequest {
     }
 
     fn writes_locally_first(&self, step: &AuditedStep<'_>) -> bool {
-        step.protocol().coordination.own_copy == LocalWriteOrder::First
+        step.protocol().coordination.own_copy != LocalWriteOrder::Together
             && self.is_write()
             && self.targets.contains(step.node_id)
     }
 
-    fn never_fails(&self) -> bool {
+    /// Returns whether the coordinator's required copy has failed before any other was stored or sent.
+    fn lacks_own_copy(&self, step: &AuditedStep<'_>) -> bool {
+        step.protocol().coordination.own_copy == LocalWriteOrder::Required
+            && self.is_write()
+            && self.targets.count(TargetState::Failed) > 0
+            && self.targets.iter().all(|target| target.node == step.node_id && target.state != TargetState::Responded)
+    }
+
+    fn accepts_hint(&self) -> bool {
         self.is_write() && self.profile.level(true).has_scope(Scope::HintsToo)
     }
 
@@ -394,8 +408,9 @@ impl InFlightRequest {
                 {}
             Message::ReadReply { siblings: Some(versions), part, .. } => {
                 let counts = !versions.is_empty() || step.protocol().reads.not_found == NotFoundPolicy::Counts;
-                let is_late_digest =
-                    *part == ReadPart::Digest && (self.responses_in_reply.is_some() || self.reply.is_some());
+                let is_late_digest = *part == ReadPart::Digest
+                    && !step.protocol().reads.compares_late_digests
+                    && (self.responses_in_reply.is_some() || self.reply.is_some());
                 if self
                     .targets
                     .record_response(from, if counts { TargetState::Responded } else { TargetState::NotFound })
@@ -459,6 +474,7 @@ impl InFlightRequest {
                 if self.is_write()
                     && step.protocol().coordination.writes_fail_fast
                     && !self.targets.may_succeed(step) => {}
+            Outcome::Timeout if self.lacks_own_copy(step) => {}
             Outcome::Timeout => {
                 let is_due = self.deadline.is_some_and(|due| step.now >= due);
                 let waited = step.now.since(self.started_at);
@@ -479,7 +495,7 @@ impl InFlightRequest {
 
     fn on_success(&mut self, step: &AuditedStep<'_>, reply: &Message, stale_reads: &mut StaleReadAudit) {
         let name = step.names().key(self.key);
-        let is_exempt = if self.is_write() { self.never_fails() } else { self.may_reply_not_found(step) };
+        let is_exempt = if self.is_write() { self.accepts_hint() } else { self.may_reply_not_found(step) };
         let has_quorum = self.responses_in_reply.is_some();
         require!(
             step,
@@ -557,7 +573,8 @@ impl InFlightRequest {
                 "reached a quorum for {name} but did not reply to the client"
             );
             // A second round may proceed even if most replicas failed in the first.
-            let may_still_succeed = self.partial.is_second_round && self.targets.may_succeed(step);
+            let may_still_succeed =
+                self.partial.is_second_round && self.targets.may_succeed(step) || self.may_await_hedge(step);
             let is_doomed = self.responses_in_reply.is_none() && self.is_read_doomed(step) && !may_still_succeed;
             require!(
                 step,
@@ -572,7 +589,7 @@ impl InFlightRequest {
             require!(
                 step,
                 RequestsReachReplicas,
-                !is_waiting,
+                !is_waiting || self.lacks_own_copy(step),
                 "stopped tracking a write of {name} while replica responses were still outstanding"
             );
         }

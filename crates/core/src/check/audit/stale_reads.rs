@@ -43,6 +43,8 @@ struct AckedWrite {
     superseded_at: Option<SimTime>,
     /// Whether a later write includes this write's dot without superseding it.
     has_ambiguous_clock: bool,
+    /// Under last write wins: the writes that were sent after the acknowledgement, until one superseded this write.
+    later_writes: SmallVec<OpId, 2>,
     /// One quorum per acknowledging coordinator. Empty for an initial value.
     quorums: SmallVec<ObservedQuorum, 1>,
 }
@@ -86,7 +88,7 @@ impl StaleReadAudit {
         is_first
     }
 
-    pub(super) fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
+    pub(super) fn on_op_started(&mut self, now: SimTime, scheme: Scheme, op: OpId, kind: OpKind, key: KeyId) {
         if kind == OpKind::Update {
             return;
         }
@@ -102,6 +104,7 @@ impl StaleReadAudit {
                 acked_at: zero,
                 superseded_at: None,
                 has_ambiguous_clock: false,
+                later_writes: SmallVec::new(),
                 quorums,
             });
         }
@@ -109,6 +112,11 @@ impl StaleReadAudit {
             history.reads.push(now);
         } else if kind == OpKind::Delete {
             history.deleted_at.get_or_insert(now);
+        }
+        if kind != OpKind::Get && scheme == Scheme::LastWriteWins {
+            for acked in history.acked.iter_mut().filter(|acked| acked.superseded_at.is_none()) {
+                acked.later_writes.push(op);
+            }
         }
     }
 
@@ -159,7 +167,9 @@ impl StaleReadAudit {
                     is_stale = true;
                     let is_hidden =
                         history.lossy_clock_at.is_some_and(|lossy_clock_at| lossy_clock_at >= acked.sent_at);
+                    let asked_nobody = operation.quorums.is_empty() && ctx.protocol().reads.succeeds_without_replicas;
                     let has_cause = is_hidden
+                        || asked_nobody
                         || is_miss_allowed(acked, &operation, finished, (tables, self.initial_placement.as_deref()));
                     let dot = ctx.names().dot(acked.version.dot());
                     require!(
@@ -223,6 +233,7 @@ impl KeyHistory {
             acked_at: ctx.now,
             superseded_at: None,
             has_ambiguous_clock: false,
+            later_writes: SmallVec::new(),
             quorums,
         });
     }
@@ -241,7 +252,10 @@ impl KeyHistory {
         if ctx.scheme() == Scheme::LastWriteWins {
             // A greater timestamp may belong to an earlier write.
             let is_behind = read.first().map_or(!written.is_tombstone(), |version| version.stamp() < written.stamp());
-            return is_behind.then_some(true);
+            // A smaller timestamp may belong to a later write.
+            let is_later =
+                |version: &Version| acked.later_writes.iter().rev().any(|&op| op == operation_of(version.write()));
+            return (is_behind && !read.iter().any(is_later)).then_some(true);
         }
         // A delete is also visible through the absence of the deleted versions.
         let may_reflect_delete = written.is_tombstone() && !read.iter().any(|version| written.has_seen(version.dot()));

@@ -140,7 +140,7 @@ impl<'a> AuditContext<'a> {
 
     /// Returns the time on the node's skewed clock.
     pub(super) fn local_time(&self, node: NodeInspector<'_>) -> SimTime {
-        SimTime(self.now.0.saturating_add_signed(node.hardware().skew))
+        node.hardware().clock_at(self.now)
     }
 
     /// Returns whether `version` is a tombstone that has expired at `node`.

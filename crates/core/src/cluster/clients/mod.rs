@@ -8,6 +8,7 @@
 
 mod activity;
 mod before_window;
+pub(super) mod clock;
 mod consistency_levels;
 mod down_nodes;
 mod group;
@@ -98,6 +99,9 @@ impl Clients {
         let staleness = if is_observed || !config.scripted.is_empty() {
             let mut staleness = Staleness::of(&config.node.versioning, config.remembered_events);
             staleness.deletes = SentDeletes::with_tombstone_lifetime(config.min_tombstone_lifetime());
+            if config.may_misorder_writes() {
+                staleness.track_sent_writes();
+            }
             Some(staleness)
         } else {
             None
@@ -319,10 +323,13 @@ impl Clients {
         let op = &self.operations[slot];
         let (kind, is_part) = op.metric_kind();
         notify_started(env, op, kind, is_part);
-        if kind == OpKind::Delete
+        if kind != OpKind::Get
             && let Some(staleness) = &mut self.staleness
         {
-            staleness.deletes.record_sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
+            staleness.on_write_sent(env.now, op.key, op.op);
+            if kind == OpKind::Delete {
+                staleness.deletes.record_sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
+            }
         }
         // The repeated get and put of a restarted update are retries, so they earn no tokens for the retry budget.
         if op.is_paced && op.restarts.is_none() {
@@ -354,8 +361,8 @@ impl Clients {
         let mut now = env.now;
         if op.is_read() {
             op.read_coordinator = Some(to);
-        } else if env.client_clocks[op.group.index()].offset_ns != 0 {
-            now = skewed_timestamp(env, op.group);
+        } else if env.config.node.versioning.stamp == StampClock::Client {
+            now = env.client_clocks[op.group.index()].timestamp(now, &env.config.node.versioning);
         }
         if let Some(timeout) = op.timeout {
             env.set_timer(timeout, RequestTimeout::Client(op_id, attempt));
@@ -580,14 +587,6 @@ impl Clients {
     pub(super) fn redirects(&self) -> u64 {
         self.router.redirects
     }
-}
-
-/// Returns the time on a client group's skewed clock, for use as the timestamp of a write.
-#[cold]
-fn skewed_timestamp(env: &mut Environment<'_>, group: GroupId) -> SimTime {
-    let clock = &mut env.client_clocks[group.index()];
-    clock.skewed_timestamps += u64::from(env.config.node.versioning.stamp == StampClock::Client);
-    SimTime(env.now.0.saturating_add_signed(clock.offset_ns))
 }
 
 /// Returns the value that a scripted update writes.

@@ -219,6 +219,9 @@ impl Faults {
                 let offset = if transition == Transition::Begin { *offset } else { -offset };
                 for group in clients {
                     env.client_clocks[group.index()].offset_ns += offset;
+                    if let Some(coordinator) = env.transport.client_coordinator(*group) {
+                        env.nodes[coordinator.index()].hardware.skew += offset;
+                    }
                 }
                 for &node in nodes {
                     shift_clock(env, script, node, offset);
@@ -384,7 +387,9 @@ fn node_effect_count(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 
 fn client_effect_count(env: &Environment<'_>, fault: &Fault) -> u64 {
     match fault {
         Fault::Skew { clients, .. } => {
-            clients.iter().map(|group| env.client_clocks[group.index()].skewed_timestamps).sum()
+            let coordinators = clients.iter().filter_map(|&group| env.transport.client_coordinator(group));
+            let as_coordinators = coordinators.map(|node| env.nodes[node.index()].hardware.skewed_stamps);
+            clients.iter().map(|group| env.client_clocks[group.index()].skewed_timestamps).chain(as_coordinators).sum()
         }
         Fault::Load(_) => env.load_step_operations,
         _ => 0,

@@ -75,6 +75,14 @@ pub(crate) fn missing_majority_reason(env: &Environment<'_>, placement: &Placeme
     Some(format!("the command requires a majority of the {} members, but only {votes} can be reached", members.len()))
 }
 
+/// Returns whether the store refuses to start `new` as a replacement because it is a seed. Unsupervised changes are
+/// exempt: they include the replacements of `failures`, which are never repeated.
+pub(crate) fn refuses_seed(env: &Environment<'_>, new: NodeId) -> bool {
+    env.config.node.membership_rules(Command::Replacement).refusals.rule.contains(&Refusal::NewNodeIsSeed)
+        && env.shared.changes.is_supervised
+        && env.config.node.membership.seeds.contains(&new)
+}
+
 /// A membership command that has reached a node.
 pub(crate) struct Request {
     pub admin: Admin,
@@ -164,6 +172,8 @@ impl Script {
                 is_receiving.then(|| "the leaving node is still receiving ranges".into())
             }
             Refusal::OldNodeIsUp => (!is_down(env, via, node)).then(|| "the node to be replaced is still up".into()),
+            Refusal::NewNodeIsSeed => matches!(request.admin, Admin::Replace { new, .. } if refuses_seed(env, new))
+                .then(|| "the new node is a seed, so it would not stream any data".into()),
             Refusal::MemberDown => {
                 let is_needed = |node: &NodeId| !placement.leaving.contains(node) && !request.skipped.contains(node);
                 let down = format_down_nodes(env, via, ring.members().iter().copied().filter(is_needed))?;

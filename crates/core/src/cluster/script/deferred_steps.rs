@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
+use crate::cluster::membership::commands;
 use crate::cluster::membership::commands::{classify, is_connected};
 use crate::cluster::membership::seed_discovery::{
     Discovery, discover, discover_for_replacement, record_failed_attempt, seeker,
@@ -90,6 +91,7 @@ impl PendingStep {
         };
         match env.config.steps[self.step as usize].action {
             Action::Admin { command: Admin::Replace { new, .. }, .. } => match self.found_ring_at(script) {
+                _ if commands::refuses_seed(env, new) => Span::ZERO,
                 Some(found_at) if found_at == env.now && script.refuses_to_start_replacement(env) => Span::ZERO,
                 Some(found_at) => Span(membership.replacement_wait.0.saturating_sub(env.now.since(found_at).0)),
                 None => discover_for_replacement(env, new, env.now.since(self.started_at)).delay(),

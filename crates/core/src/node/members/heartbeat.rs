@@ -60,15 +60,15 @@ pub(crate) fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32)
 ///
 /// A message sent before a shutdown may arrive after the notice of that shutdown. After such a notice, only the answer
 /// to a probe, an `Announcement` or a heartbeat of a later incarnation clears the suspicion. If heartbeats are
-/// gossiped, only the answer to a probe ever does.
+/// gossiped, or pings need an answer, only an answer ever does.
 #[inline(always)]
 pub(crate) fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let is_proof = match (message, cx.memory.shut_down_peers.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
-        (Message::Announcement { .. }, _) => true,
+        (Message::Announcement { answers }, _) => *answers || !cx.shared.config.detector.needs_answer(),
         _ if ping::awaits_announcements(cx) && !cx.trusts(peer) => false,
         (Message::ProbeAck, _) => true,
-        _ if cx.shared.config.gossips_heartbeats() => false,
+        _ if cx.shared.config.gossips_heartbeats() || cx.shared.config.detector.needs_answer() => false,
         (Message::Heartbeat { life: incarnation }, Some(ended)) => incarnation > ended,
         (_, None) => true,
         (_, Some(_)) => cx.trusts(peer),

@@ -5,6 +5,9 @@
 //! `riak_core_node_watcher`, only the peer's announcement that it is up does so. A node announces itself when it
 //! restarts, periodically, and in answer to a peer's announcement.
 //!
+//! With `needs_answer`, only the answer to this node's own ping or announcement counts, because the link must work in
+//! both directions. A suspect's ping or announcement is then returned, as in ScyllaDB's `gossiper::mark_alive`.
+//!
 //! For speed, pings that are certain to succeed are counted but not simulated. They are simulated while a fault affects
 //! the network, the sender or the receiver, and for `every` + `timeout` afterwards. They are always simulated if the
 //! network has loss, bandwidth limits or `links`, or if a round trip exceeds the timeout with probability 10⁻¹² or
@@ -93,6 +96,21 @@ pub(crate) fn on_timer(cx: &mut Context) {
     if !peers.is_empty() {
         cx.memory.pings.rounds.push_back((cx.now, peers));
         cx.out.set_background_timer(timeout, BackgroundTimer::PingTimeout);
+    }
+}
+
+/// Pings a suspect that has sent a ping, if only an answer can clear the suspicion.
+pub(crate) fn return_ping(cx: &mut Context, peer: NodeId) {
+    if cx.shared.config.detector.needs_answer() && !cx.trusts(peer) && !awaits_announcements(cx) {
+        let op = cx.next_background_op();
+        cx.out.send_to_node(peer, op, Message::Probe { sent_at: cx.now });
+    }
+}
+
+/// Announces this node to a suspect that has announced itself, if only an answer can clear the suspicion.
+pub(crate) fn return_announcement(cx: &mut Context, peer: NodeId) {
+    if cx.shared.config.detector.needs_answer() && !cx.trusts(peer) {
+        announce(cx, &[peer]);
     }
 }
 

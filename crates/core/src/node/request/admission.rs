@@ -99,7 +99,7 @@ impl IncomingRequest {
         self.report(cx, reason);
         match self {
             IncomingRequest::Get(header) => {
-                cx.out.reply_to_client(header, get::error_reply(cx, Outcome::NoCoordinator))
+                cx.out.reply_to_client(header, get::empty_reply(cx, Outcome::NoCoordinator))
             }
             IncomingRequest::Put(from, arrival) => forward::refuse(cx, from, &arrival, Outcome::NoCoordinator),
         }

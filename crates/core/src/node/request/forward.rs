@@ -13,7 +13,7 @@ use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
 use crate::node::request::admission::put_time_budget;
-use crate::node::request::tally::{Request, RequestState};
+use crate::node::request::tally::{BusyNodes, Request, RequestState};
 use crate::node::request::{Requests, profile, profile_on, unreachable_with_unique_ids, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
 use crate::protocol::coverage::CoveragePoint;
@@ -109,6 +109,14 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSet
     }
 }
 
+/// Whether this node looks for another coordinator because its own queue is long, as in Riak's `select_coordinator`.
+#[inline(always)]
+fn is_too_busy(cx: &mut Context, placement: &Placement, header: RequestHeader) -> bool {
+    cx.shared.config.coordination.write_coordinator == WriteCoordinator::Polled
+        && cx.busy_queue_length(header.key).is_some()
+        && candidates(cx, placement, header, &[]).iter().any(|&node| node != cx.id)
+}
+
 /// Returns the nodes that a put can be forwarded to, excluding the nodes in `tried`. Suspects are candidates only if no
 /// healthy node is left.
 #[inline(never)]
@@ -179,7 +187,9 @@ impl Requests {
     pub(in crate::node) fn on_put(&mut self, cx: &mut Context, from: Endpoint, arrival: IncomingPut) {
         let placement = cx.placement();
         let RequestHeader { key, profile, .. } = arrival.header;
-        if arrival.forwarder_request != RequestId::NONE || may_coordinate(cx, &placement, key, profile) {
+        if arrival.forwarder_request != RequestId::NONE
+            || may_coordinate(cx, &placement, key, profile) && !is_too_busy(cx, &placement, arrival.header)
+        {
             self.coordinate_put(cx, &placement, from, arrival);
         } else {
             self.forward(cx, &placement, arrival, SmallVec::new());
@@ -196,20 +206,15 @@ impl Requests {
         }
     }
 
-    /// Polls all nodes that may coordinate a put. The first node to answer becomes the coordinator.
+    /// Polls all nodes that may coordinate a put. The first node that is not busy becomes the coordinator.
     #[inline(never)]
     fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<NodeId, 3>) {
         let IncomingPut { header, arrived_at, put, .. } = arrival;
         let polled = candidates(cx, placement, header, &tried);
-        let request = self.open.insert(Request::new(
-            header,
-            1,
-            arrived_at,
-            (SmallVec::new(), 0),
-            RequestState::Forward { put, tried },
-        ));
+        let state = RequestState::Forward { put, tried, busy_nodes: None };
+        let request = self.open.insert(Request::new(header, 1, arrived_at, (SmallVec::new(), 0), state));
         for node in polled {
-            cx.out.send(Endpoint::node(node), header.op, header.attempt, Message::Poll { request });
+            cx.out.send(Endpoint::node(node), header.op, header.attempt, Message::Poll { request, key: header.key });
         }
         match time_left(cx, header, arrived_at).filter(|remaining| *remaining <= Coordination::POLL_TIMEOUT) {
             Some(remaining) => cx.out.set_background_timer(remaining, BackgroundTimer::Deadline(request)),
@@ -217,11 +222,35 @@ impl Requests {
         }
     }
 
-    /// Forwards a put to `first_responder`, or to a random candidate if the poll timed out.
-    pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first_responder: Option<NodeId>) {
-        // The first answer or the timeout ends the poll, so later answers find no request.
+    /// Handles an answer to a poll. The poll ends at the first node that is not busy, or when all candidates are busy.
+    pub(in crate::node) fn on_poll_ack(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        id: RequestId,
+        busy_queue: Option<u32>,
+    ) {
+        let Some(length) = busy_queue else { return self.end_poll(cx, id, Some(from)) };
+        let Some(Request { header, state: RequestState::Forward { tried, busy_nodes, .. }, .. }) =
+            self.open.get_mut(id)
+        else {
+            return;
+        };
+        let BusyNodes(busy) = &mut **busy_nodes.get_or_insert_default();
+        busy.push((from, length));
+        let placement = cx.placement();
+        let is_busy = |node: &NodeId| busy.iter().any(|(other, _)| other == node);
+        if candidates(cx, &placement, *header, tried).iter().all(is_busy) {
+            self.end_poll(cx, id, None);
+        }
+    }
+
+    /// Forwards a put to the node `available`. Failing that, it prefers this node to other busy ones, then the shortest
+    /// queue. If no node has answered, it takes a random candidate.
+    pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, available: Option<NodeId>) {
+        // Answers that arrive after the poll has ended find no request.
         let Some(Request { header, started_at, state, .. }) = self.open.remove(id) else { return };
-        let RequestState::Forward { put, tried } = state else {
+        let RequestState::Forward { put, tried, busy_nodes } = state else {
             return unreachable_with_unique_ids("only a forward polls");
         };
         // A paused process may get here after the deadline.
@@ -232,7 +261,9 @@ impl Requests {
         let maybe_duplicate = !tried.is_empty();
         let arrival =
             IncomingPut { header, forwarder_request: RequestId::NONE, arrived_at: started_at, maybe_duplicate, put };
-        let chosen = first_responder.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
+        let busy = busy_nodes.iter().flat_map(|busy| &busy.0);
+        let least_busy = busy.min_by_key(|&&(node, length)| (node != cx.id, length)).map(|&(node, _)| node);
+        let chosen = available.or(least_busy).or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
         self.forward_to(cx, chosen, arrival, tried);
     }
 
@@ -251,7 +282,7 @@ impl Requests {
         };
         cx.stats.forwarded += 1;
         tried.push(to);
-        let state = RequestState::Forward { put: Rc::clone(&put), tried };
+        let state = RequestState::Forward { put: Rc::clone(&put), tried, busy_nodes: None };
         let id = self.open.insert(Request::new(header, 1, arrived_at, (SmallVec::new(), 0), state));
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
@@ -295,7 +326,7 @@ impl Requests {
     /// Forwards a put to another node, or fails it if its overall timeout has passed.
     pub(super) fn retry_forward(&mut self, cx: &mut Context, id: RequestId) {
         let Request { header, started_at, state, .. } = self.open.remove(id).expect("the request is open");
-        let RequestState::Forward { put, tried } = state else { unreachable!("only a forwarded put is retried") };
+        let RequestState::Forward { put, tried, .. } = state else { unreachable!("only a forwarded put is retried") };
         if time_left(cx, header, started_at) != Some(Span::ZERO) {
             let placement = cx.placement();
             let arrival = IncomingPut {

@@ -45,7 +45,7 @@ impl Requests {
         // Choose the first N healthy nodes of the preference list.
         let rules = target_rules(cx, list, profile, Access::Read);
         let Some((targets, next)) = quorum::plan(rules, |node| cx.trusts(node)) else {
-            return cx.out.reply_to_client(header, error_reply(cx, Outcome::TooFewReplicas));
+            return cx.out.reply_to_client(header, empty_reply(cx, Outcome::TooFewReplicas));
         };
 
         // Ask all targets for their versions. `on_read_reply` counts their answers up to R.
@@ -128,7 +128,7 @@ impl Requests {
         // If the stand-in is this node, it may have answered already.
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
         if !request.can_succeed() {
-            admission::reply(cx, request, error_reply(cx, Outcome::TooFewReplicas));
+            admission::reply(cx, request, empty_reply(cx, Outcome::TooFewReplicas));
             self.open.discard(id);
         }
     }
@@ -161,7 +161,7 @@ impl Requests {
             return;
         }
         cx.out.reach(CoveragePoint::ReadTimedOut);
-        admission::reply(cx, request, error_reply(cx, Outcome::Timeout));
+        admission::reply(cx, request, empty_reply(cx, Outcome::Timeout));
         spares::discard_round_trips(self, id);
         spares::record_read_latency(self, cx, id);
         self.open.discard(id);
@@ -182,7 +182,7 @@ fn reconcile(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Siblings {
     }
 }
 
-/// Builds the reply to a get that has failed with `outcome`.
-pub(super) fn error_reply(cx: &Context, outcome: Outcome) -> Message {
+/// Builds the reply to a get that ends with `outcome` and has no versions to return.
+pub(super) fn empty_reply(cx: &Context, outcome: Outcome) -> Message {
     Message::GetReply { outcome, fastest: cx.id, siblings: Siblings::new() }
 }

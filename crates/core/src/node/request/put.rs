@@ -86,7 +86,8 @@ impl Requests {
     #[inline(always)]
     pub(super) fn send_writes(&mut self, cx: &mut Context, id: RequestId, indices: impl Iterator<Item = usize>) {
         for index in indices {
-            let request = self.open.get_mut(id).expect("a put stays open while it has copies to send");
+            // The failure of the coordinator's own copy may have ended the put.
+            let Some(request) = self.open.get_mut(id) else { return };
             let target = request.targets[index];
             instrumentation::target_contacted(cx, request, index);
             let RequestHeader { op, attempt, .. } = request.header;
@@ -138,7 +139,8 @@ impl Requests {
         if request.replied {
             return;
         }
-        if extended::is_level_any(&request) {
+        // The hints that were just stored count at level ANY.
+        if extended::never_fails(cx, &request) || extended::is_level_any(&request) && request.has_quorum() {
             return acknowledge(cx, id, &mut request);
         }
         instrumentation::put_timed_out(cx, &request);

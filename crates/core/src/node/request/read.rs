@@ -32,6 +32,8 @@ pub(crate) struct ReadState {
     /// Whether this get performs read repair.
     pub repair_enabled: bool,
     pub is_second_round: bool,
+    /// Whether the timer of a speculative retry is still to fire.
+    pub awaits_hedge: bool,
 }
 
 /// The next step of an undecided read.
@@ -61,6 +63,7 @@ impl ReadState {
             blocking_repair: None,
             repair_enabled,
             is_second_round: false,
+            awaits_hedge: false,
         }
     }
 
@@ -83,21 +86,20 @@ impl ReadState {
         self.replies.push((target.node, versions));
     }
 
-    /// Records a response that may be a digest, or a "not found" that does not count. `is_decided` says that the get
-    /// already has its quorum.
+    /// Records a response that may be a digest, or a "not found" that does not count. `needs_value` says that a digest
+    /// is to be ignored.
     #[inline(always)]
     pub(crate) fn record_response(
         &mut self,
         target: &mut Target,
         versions: Siblings,
         not_found: NotFoundPolicy,
-        is_decided: bool,
+        needs_value: bool,
     ) {
         if not_found != NotFoundPolicy::Counts && versions.is_empty() {
             target.reply_state = ReplyState::NotFound;
         }
-        // A late digest is of no use to read repair, because it does not show which version is newer.
-        if !is_decided || requests_full_value(target) {
+        if !needs_value || requests_full_value(target) {
             self.add_reply(target, versions);
         }
     }

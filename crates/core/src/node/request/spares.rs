@@ -17,7 +17,7 @@ use crate::node::request::read::ReadState;
 use crate::node::request::round_trips::RoundTrips;
 use crate::node::request::tally::{LevelState, ReplyState, Request, RequestState, Target, Targets};
 use crate::node::request::{Requests, order, profile_on, target_rules};
-use crate::protocol::config::{Fanout, Hedge, HedgeSamples, ReadConfig, ReadOrder};
+use crate::protocol::config::{Fanout, Hedge, HedgeSamples, ReadConfig, ReadErrorPolicy, ReadOrder};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::level::Scope;
 use crate::protocol::node_event::NodeEvent;
@@ -103,19 +103,24 @@ pub(super) fn reserve_spares(
     may_hedge
 }
 
-/// Schedules the speculative retry of a get, unless the get is already answered or would time out first.
-pub(super) fn schedule_hedge(
-    requests: &mut Requests,
-    cx: &mut Context,
-    id: RequestId,
-    delay: Span,
-    timeout: Option<Span>,
-) {
-    if timeout.is_none_or(|timeout| delay <= timeout)
-        && requests.open.get_mut(id).is_some_and(|request| !request.replied)
-    {
+/// Schedules the speculative retry of a get, unless the get is already answered.
+pub(super) fn schedule_hedge(requests: &mut Requests, cx: &mut Context, id: RequestId, delay: Span) {
+    if requests.open.get_mut(id).is_some_and(|request| !request.replied) {
         cx.out.set_background_timer(delay, BackgroundTimer::Hedge(id));
     }
+}
+
+/// Whether a get whose targets cannot meet its level waits for its speculative retry, because the spare would suffice.
+/// Source: ScyllaDB's `digest_read_resolver::on_error`.
+#[cold]
+pub(super) fn may_recover_by_hedge(cx: &Context, request: &Request) -> bool {
+    let (Some(level_state), RequestState::Get(read)) = (&request.level_state, &request.state) else { return false };
+    if cx.shared.config.reads.on_error != ReadErrorPolicy::Hedge || !read.awaits_hedge || read.is_second_round {
+        return false;
+    }
+    let targets: Targets = request.targets.iter().chain(level_state.spares.first()).copied().collect();
+    let may_count = |target: &Target| target.reply_state.is_outstanding() || target.reply_state == ReplyState::Answered;
+    !level_state.spares.is_empty() && level_state.quotas.is_satisfied(&targets, may_count)
 }
 
 /// Returns the speculative retry delay for a get that begins now, or `None` if no retry is to be scheduled.
@@ -162,9 +167,10 @@ pub(in crate::node) fn on_hedge_timer(requests: &mut Requests, cx: &mut Context,
     // The reply to the client does not cancel this timer.
     let Some(request) = requests.open.get_mut(id).filter(|request| !request.replied) else { return };
     let part = part_for_spare(cx.shared.config.reads, request, |target| target.reply_state == ReplyState::Answered);
-    let (Some(level_state), RequestState::Get(read)) = (&mut request.level_state, &request.state) else {
+    let (Some(level_state), RequestState::Get(read)) = (&mut request.level_state, &mut request.state) else {
         unreachable!("only an extended get is hedged")
     };
+    read.awaits_hedge = false;
     let withheld = usize::from(mutant::is(Mutant::WITHHOLDS_LAST_SPARE));
     let has_spare = level_state.spares.len() > withheld;
     if read.blocking_repair.is_some() || read.is_second_round || !has_spare {

@@ -78,11 +78,13 @@ pub(crate) struct LevelState {
     pub spares: Targets,
     /// Pending replicas among the targets of a write.
     pub pending: SmallVec<NodeId, 2>,
+    /// Whether a put is waiting for the coordinator's own copy before it sends the others.
+    pub awaits_own_copy: bool,
 }
 
 impl LevelState {
     pub(crate) fn new(quotas: QuotaSet, n: u8) -> Box<LevelState> {
-        Box::new(LevelState { quotas, n, spares: SmallVec::new(), pending: SmallVec::new() })
+        Box::new(LevelState { quotas, n, spares: SmallVec::new(), pending: SmallVec::new(), awaits_own_copy: false })
     }
 }
 
@@ -99,8 +101,14 @@ pub(crate) enum RequestState {
         /// The nodes that the put was forwarded to, in order. No node is tried twice, because it might then coordinate
         /// the put twice.
         tried: SmallVec<NodeId, 3>,
+        /// The state of the poll, once a node has answered that it is busy.
+        busy_nodes: Option<Box<BusyNodes>>,
     },
 }
+
+/// The polled nodes that are busy, each with the length of its queue.
+#[derive(Debug, Default)]
+pub(crate) struct BusyNodes(pub Vec<(NodeId, u32)>);
 
 /// The state of one open get, put or forwarded put.
 #[derive(Debug)]

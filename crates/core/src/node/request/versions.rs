@@ -75,7 +75,7 @@ fn is_affected_by_skew(cx: &Context, new_version: &Version) -> bool {
     let config = &cx.shared.config;
     let tick = cx.shared.config.versioning.tick;
     let is_stamped = matches!(config.versioning.stamp, StampClock::Node | StampClock::Wall)
-        && cx.local_clock_ns() / tick != cx.now.0 / tick;
+        && cx.local_clock_ns() / tick != (cx.now.0 + cx.hardware.clock_origin.0) / tick;
     let expires = new_version.is_tombstone()
         && matches!(config.deletes, Deletes::Tombstone { keep: Some(_), from: TombstoneTtlStart::Delete });
     is_stamped && cx.shared.stamps_decide || expires || !new_version.evicted().is_empty()

@@ -61,12 +61,28 @@ impl<T> Lanes<T> {
         self.lanes.get(&lane).is_some_and(|lane| lane.busy == self.workers && lane.waiting.len() >= limit as usize)
     }
 
+    pub(super) fn waiting_in(&self, lane: SegmentId) -> usize {
+        self.lanes.get(&lane).map_or(0, |lane| lane.waiting.len())
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
         self.lanes.values().flat_map(|lane| &lane.waiting)
     }
 }
 
 impl Context<'_> {
+    /// Returns the length of the queue in which a write of `key` would wait, if it has reached `busy_queue`.
+    #[inline]
+    pub(crate) fn busy_queue_length(&mut self, key: KeyId) -> Option<u32> {
+        let limit = self.shared.config.coordination.busy_queue? as usize;
+        if self.memory.storage.waiting_count() < limit {
+            return None;
+        }
+        let lane = self.partition_of(key, self.id, 0);
+        let length = self.memory.storage.write_queue_len(lane);
+        (length >= limit).then_some(length as u32)
+    }
+
     /// Returns the partition in whose queue `job` must wait. Returns `None` for background work, or if partitions have
     /// no separate queues.
     pub(super) fn lane_for(&mut self, job: &Job) -> Option<SegmentId> {

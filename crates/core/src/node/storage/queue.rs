@@ -240,6 +240,11 @@ impl StorageQueue {
         }
     }
 
+    /// The length of the queue in which a write to the partition `lane` would wait.
+    pub(super) fn write_queue_len(&self, lane: SegmentId) -> usize {
+        self.lanes.as_ref().map_or_else(|| self.len(Stage::Writes), |lanes| lanes.waiting_in(lane))
+    }
+
     pub(super) fn is_lane_full(&self, lane: SegmentId, limit: u32) -> bool {
         self.lanes.as_ref().is_some_and(|lanes| lanes.is_full(lane, limit))
     }

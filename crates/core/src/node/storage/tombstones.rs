@@ -6,7 +6,7 @@
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::time::{SimTime, Span};
+use crate::kernel::time::Span;
 use crate::node::outputs::BackgroundTimer;
 use crate::node::shared::Shared;
 use crate::node::{Context, Disk};
@@ -41,7 +41,7 @@ impl Context<'_> {
         let (Some(keep), Some(&(deleted_at, _))) = (lifetime(self.shared), self.disk.tombstones.first()) else {
             return;
         };
-        let expires_at = SimTime((deleted_at + keep).0.saturating_add_signed(-self.hardware.skew)).max(self.now);
+        let expires_at = self.now + Span((deleted_at + keep).0.saturating_sub(self.local_clock_ns()));
         if self.memory.next_reap_at.is_none_or(|due_at| expires_at < due_at) {
             self.memory.next_reap_at = Some(expires_at);
             self.out.set_background_timer(expires_at.since(self.now), BackgroundTimer::Reap);

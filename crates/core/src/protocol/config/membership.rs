@@ -143,6 +143,9 @@ pub enum Detector {
         /// How often a node announces itself. If this is set, only such an announcement clears a suspicion of the node.
         /// With `None`, any message from the node does.
         announce_every: Option<Span>,
+        /// Whether only a peer's answer to a ping or an announcement shows that it is up, so that a link must work in
+        /// both directions.
+        needs_answer: bool,
     },
     /// A peer is suspected after unanswered requests, as with `Local`, and suspicions also spread by gossip.
     Gossiped {
@@ -159,6 +162,11 @@ pub enum Detector {
 }
 
 impl Detector {
+    /// Whether only a round trip shows that a peer is up.
+    pub(crate) fn needs_answer(self) -> bool {
+        matches!(self, Detector::Ping { needs_answer: true, .. })
+    }
+
     /// The longest time between two announcements that a node sends to a peer that it suspects. Returns `None` if this
     /// detector uses no announcements.
     pub(crate) fn announces_within(self) -> Option<Span> {

@@ -108,8 +108,10 @@ pub enum CrashVisibility {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LocalWriteOrder {
     Together,
-    /// The coordinator stores its own copy first, and only then sends the write to the other replicas (Riak).
+    /// The coordinator stores its own copy first, and only then sends the write to the other replicas.
     First,
+    /// Like `First`, but the put fails if the coordinator cannot store its own copy (Riak).
+    Required,
 }
 
 /// How many replicas a read asks at first.
@@ -216,6 +218,8 @@ pub enum ReadErrorPolicy {
     Another,
     /// The coordinator asks no further replica, so the read fails unless the replicas already asked suffice.
     Fail,
+    /// Like `Fail`, but the read waits for a speculative retry that could still complete it (ScyllaDB).
+    Hedge,
 }
 
 /// How a coordinator performs reads: which replicas it asks, for values or digests, and how it counts their replies.
@@ -228,6 +232,10 @@ pub struct ReadConfig {
     pub digests: bool,
     pub not_found: NotFoundPolicy,
     pub on_error: ReadErrorPolicy,
+    /// Whether read repair also compares the digests that arrive after the reply (ScyllaDB).
+    pub compares_late_digests: bool,
+    /// Whether a local quorum in a region without replicas needs no answers, so that the read finds nothing (ScyllaDB).
+    pub succeeds_without_replicas: bool,
 }
 
 impl ReadConfig {
@@ -239,7 +247,16 @@ impl ReadConfig {
         digests: false,
         not_found: NotFoundPolicy::Counts,
         on_error: ReadErrorPolicy::Another,
+        compares_late_digests: false,
+        succeeds_without_replicas: false,
     };
+
+    /// Whether a read at `level` that is coordinated in `region` succeeds without asking any replica.
+    pub fn needs_no_answer(&self, level: Option<Level>, per_region: &[u32], region: u32) -> bool {
+        self.succeeds_without_replicas
+            && level == Some(Level::single(Count::Quorum, Scope::Local))
+            && per_region.get(region as usize) == Some(&0)
+    }
 }
 
 /// Index into [`Config::profiles`](super::Config::profiles).
@@ -276,6 +293,15 @@ pub struct Versioning {
 }
 
 impl Versioning {
+    /// The resolution of the timestamps that Cassandra's and ScyllaDB's drivers generate, in nanoseconds.
+    const DRIVER_TICK: u64 = 1_000;
+
+    /// Whether a driver generates the timestamps, so that those of one client group always rise (the Java driver's
+    /// `MonotonicTimestampGenerator`). Any other tick stands for the application's own timestamps.
+    pub fn has_driver_timestamps(&self) -> bool {
+        self.stamp == StampClock::Client && self.tick == Versioning::DRIVER_TICK
+    }
+
     /// Whether a put is meant to overwrite versions that its client has not read. If not, a version that is overwritten
     /// unread counts as a lost write.
     pub(crate) fn puts_overwrite(&self) -> bool {
@@ -337,6 +363,11 @@ pub struct Coordination {
     pub writes_fail_fast: bool,
     /// The sibling limit. A put that would exceed it at the coordinator is refused.
     pub max_siblings: Option<u32>,
+    /// With [`WriteCoordinator::Polled`], the length of a storage queue from which a node leaves puts to other
+    /// coordinators (Riak's soft limit).
+    pub busy_queue: Option<u32>,
+    /// Whether a put at level ANY fails if neither a replica nor a hint has stored it (ScyllaDB).
+    pub any_needs_copy: bool,
 }
 
 /// A coordinator's limits on concurrent requests and on the duration of each request. `None` means no limit.

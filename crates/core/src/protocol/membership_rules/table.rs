@@ -80,7 +80,10 @@ const CASSANDRA_REMOVAL: Rules = Rules {
 };
 
 const CASSANDRA_REPLACEMENT: Rules = Rules {
-    refusals: cite(&[ChangePendingAtStart, OldNodeIsUp], "`StorageService.prepareForBootstrap`"),
+    refusals: cite(
+        &[NewNodeIsSeed, ChangePendingAtStart, OldNodeIsUp],
+        "`StorageService.prepareForReplacement`, `prepareForBootstrap`",
+    ),
     announcer: cite(Announcer::NewNode, "`StorageService.bootstrap`"),
     sources: cite(Sources::NearestReplica, "`RangeStreamer.calculateRangesToFetchWithPreferredEndpoints`"),
     down_nodes: cite(DownNodes::Needed, "`StorageService.bootstrap`"),

@@ -118,6 +118,7 @@ fn refusal(refusal: Refusal) -> &'static str {
         Refusal::TooFewNodesRemain => "fewer nodes than replicas would remain",
         Refusal::LeaverIsReceiving => "the leaver is receiving ranges",
         Refusal::OldNodeIsUp => "the old node is up",
+        Refusal::NewNodeIsSeed => "the new node is a seed",
         Refusal::MemberDown => "another member is down that is not skipped",
     }
 }

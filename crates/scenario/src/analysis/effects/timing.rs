@@ -165,6 +165,9 @@ impl RequestLimits {
             propagates_deadline: _,
             writes_fail_fast: _,
             max_siblings: _,
+            any_needs_copy: _,
+            // A poll has the same limits as for a node that is not a replica.
+            busy_queue: _,
             // These act after a coordinator has accepted a request, and within its timeout.
             suspects: _,
             remote_writes: _,
@@ -298,7 +301,7 @@ impl<'a> Timing<'a> {
                     HeartbeatMode::Gossiped => spread(heartbeat_every),
                 }
             }
-            Detector::Ping { every, announce_every, timeout: _, failures: _ } => {
+            Detector::Ping { every, announce_every, timeout: _, failures: _, needs_answer: _ } => {
                 every.0.saturating_add(announce_every.unwrap_or_default().0)
             }
             Detector::Policy { every } => every.0,

@@ -41,7 +41,9 @@ impl KeySetFacts<'_> {
                         .is_some_and(|among| among.0 == [Select::All] || !self.name_table.clients_of(among).is_empty())
             }
             Some(StampClock::Node | StampClock::Wall) => {
+                let clients_coordinate = self.groups().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
                 any_scripted_skew(&|skew| self.name_table.nodes_of(&skew.nodes).is_none_or(|nodes| !nodes.is_empty()))
+                    || clients_coordinate && any_scripted_skew(&|_| true)
                     || chaos_targets.is_some()
             }
         }

@@ -13,6 +13,7 @@ use serde_json::Value as Json;
 use super::effects::key_sharing::KeySharingClients;
 use crate::decode::Decode;
 use crate::name_table::NameTable;
+use crate::spec::reads::ReadConfig;
 use crate::spec::*;
 
 /// The N, R and W that a client group or a step overrides. Unset values are the cluster's.
@@ -79,6 +80,7 @@ pub struct RequiredResponses {
 /// The replication factors of a scenario.
 pub struct ReplicationFactors<'a> {
     replication: &'a Replication,
+    reads: &'a ReadConfig,
     /// The replicas in each region, by region index. Empty if replication is not configured per region.
     pub per_region: Vec<u32>,
     region_count: u32,
@@ -95,6 +97,7 @@ impl<'a> ReplicationFactors<'a> {
         let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.counts_for(regions));
         ReplicationFactors {
             replication,
+            reads: &spec.cluster.reads,
             per_region,
             region_count: regions.len() as u32,
             may_change: name_table.changes_replication,
@@ -106,9 +109,39 @@ impl<'a> ReplicationFactors<'a> {
         ReplicaCounts { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
     }
 
-    /// Returns the responses that reads and writes wait for. An R or W inherited from the cluster is capped at an
-    /// overridden `n`.
+    /// Returns the responses that reads and writes wait for: R, and the larger of W and `dw`.
     pub fn required_responses(&self, overrides: QuorumOverride) -> [RequiredResponses; 2] {
+        let [reads, writes] = self.declared_responses(overrides);
+        match self.replication.dw {
+            Some(dw) => [reads, self.raise_to(dw, writes, self.replica_counts(overrides.n))],
+            None => [reads, writes],
+        }
+    }
+
+    /// Returns `writes` with the further requirement of `dw` acknowledgements from any nodes.
+    fn raise_to(&self, dw: Count, writes: RequiredResponses, copies: ReplicaCounts<'_>) -> RequiredResponses {
+        // Like an inherited W, `dw` is capped at an overridden `n`.
+        let dw_count = dw.resolve(copies.n).min(copies.n);
+        let dw = if matches!(dw, Count::Number(_)) { Count::Number(dw_count as u8) } else { dw };
+        let count = writes.count.max(dw_count);
+        let follows_n = self.may_change && !matches!(dw, Count::Number(_));
+        let mut needs: Vec<Need> = match writes.level {
+            Some(level) => level.requirements().collect(),
+            None if follows_n => vec![Need { count: Count::Number(writes.count as u8), of: Scope::Any }],
+            None => return RequiredResponses { count, level: None },
+        };
+        // The hint that level ANY accepts is not a durable write.
+        needs.retain(|need| need.of != Scope::HintsToo);
+        let durable = Need { count: dw, of: Scope::Any };
+        if needs.is_empty() || (follows_n || writes.count < dw_count) && !needs.contains(&durable) {
+            needs.push(durable);
+        }
+        // Validation rejects a level that has no room for `dw`.
+        RequiredResponses { count, level: Level::new(&needs).or(writes.level) }
+    }
+
+    /// Returns R and W as the scenario sets them. An R or W inherited from the cluster is capped at an overridden `n`.
+    pub fn declared_responses(&self, overrides: QuorumOverride) -> [RequiredResponses; 2] {
         let Replication { r, w, read_level, write_level, .. } = *self.replication;
         let copies = self.replica_counts(overrides.n);
         [(overrides.r, r, read_level), (overrides.w, w, write_level)].map(
@@ -146,7 +179,7 @@ pub(crate) fn derive_quorum_counts(mut spec: Spec) -> Spec {
     }
     // Sums of larger numbers could overflow, and validation rejects them anyway.
     if spec.cluster.replication.n <= u8::MAX.into() {
-        let [r, w] = ReplicationFactors::new(&spec, &name_table).required_responses(QuorumOverride::default());
+        let [r, w] = ReplicationFactors::new(&spec, &name_table).declared_responses(QuorumOverride::default());
         let replication = &mut spec.cluster.replication;
         replication.r = if replication.read_level.is_some() { r.count } else { replication.r };
         replication.w = if replication.write_level.is_some() { w.count } else { replication.w };
@@ -165,6 +198,7 @@ pub struct QuorumRequirement {
     pub quorum: Quorum,
     /// The coordinator's region, if it is always the same.
     region: Option<u32>,
+    is_read: bool,
 }
 
 impl QuorumRequirement {
@@ -256,7 +290,7 @@ impl<'a> QuorumRequirements<'a> {
     /// Adds a read requirement. `region` is the coordinator's region, if known.
     fn add_read(&mut self, overrides: QuorumOverride, region: Option<u32>) {
         let [responses, _] = self.replicas.required_responses(overrides);
-        let requirement = self.requirement(overrides, responses, region);
+        let requirement = QuorumRequirement { is_read: true, ..self.requirement(overrides, responses, region) };
         if !self.reads.contains(&requirement) {
             self.reads.push(requirement);
         }
@@ -278,7 +312,7 @@ impl<'a> QuorumRequirements<'a> {
     ) -> QuorumRequirement {
         let n = self.replicas.replica_counts(overrides.n).n;
         let quorum = overrides.quorum.unwrap_or(self.replicas.replication.quorum);
-        QuorumRequirement { responses, n, quorum, region }
+        QuorumRequirement { responses, n, quorum, region, is_read: false }
     }
 
     /// Iterates over the requirements of both reads and writes.
@@ -310,7 +344,13 @@ impl<'a> QuorumRequirements<'a> {
             |quota: &Quota| quota.scope != Scope::HintsToo && (!only_owners_count || quota.scope == Scope::Owners);
         let regions = requirement.region.map_or(0..self.replicas.region_count, |region| region..region + 1);
         let copies = self.replicas.replica_counts(Some(requirement.n));
-        regions.map(|region| level.quotas(copies, region).into_iter().filter(is_binding).collect()).collect()
+        let quotas_in = |region| {
+            if requirement.is_read && self.replicas.reads.needs_no_answer(Some(level), copies.per_region, region) {
+                return Vec::new();
+            }
+            level.quotas(copies, region).into_iter().filter(is_binding).collect()
+        };
+        regions.map(quotas_in).collect()
     }
 }
 

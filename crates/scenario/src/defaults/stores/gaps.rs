@@ -285,7 +285,8 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Trigger::Run(|config, _| has_disk_error(config)),
-        "a vnode error counts as a failed response to the request; the model asks a fallback node instead",
+        "a vnode error counts as a failed response to the request; unless the coordinator's own copy has failed, the model \
+         asks a fallback node instead",
     )
     .doubting(NoticeKind::AvailabilityGap),
     gap(
@@ -411,6 +412,12 @@ const GAPS: &[Gap] = &[
         "a ping waits for up to 22 s, so an unresponsive node is marked down after 22 to 24 s; the model marks it \
          down after 20 to 22 s, like a killed node",
     ),
+    gap(
+        SCYLLADB,
+        Trigger::None,
+        "if a digest differs after the reply, the coordinator reads the replicas again before it repairs them; the \
+         model repairs them at once",
+    ),
     gap(SCYLLADB, Trigger::None, "shards and heat-weighted load balancing"),
     gap(
         RIAK,
@@ -427,7 +434,13 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Trigger::None,
-        "separate `w` and `dw`, one vector clock entry per vnode, `node_confirms`, object size limits",
+        "a `w` above `dw` counts vnodes that have only received the write; in the model, it counts those that have \
+         stored it",
+    ),
+    gap(
+        RIAK,
+        Trigger::None,
+        "one vector clock entry per vnode, `node_confirms`, object size limits",
     ),
     gap(
         RIAK,

@@ -26,6 +26,7 @@ pub(super) struct PartialReadAudit {
     pub is_second_round: bool,
     /// The speculative retry's deadline, cleared when its timer fires.
     pub hedge_deadline: Option<SimTime>,
+    has_hedged: bool,
 }
 
 impl InFlightRequest {
@@ -40,6 +41,14 @@ impl InFlightRequest {
     /// Returns `false` for reads that need a quorum in each region, which never retry speculatively.
     fn may_hedge(&self) -> bool {
         self.targets.quotas.iter().all(|quota| quota.scope != Scope::EachRegion)
+    }
+
+    /// Returns whether a read may outlast an error, because its speculative retry is still to come.
+    pub(super) fn may_await_hedge(&self, step: &AuditedStep<'_>) -> bool {
+        step.protocol().reads.on_error == ReadErrorPolicy::Hedge
+            && self.may_hedge()
+            && !self.partial.has_hedged
+            && !self.partial.is_second_round
     }
 
     /// Counts the accepted responses that are values, not digests.
@@ -113,6 +122,7 @@ impl InFlightRequest {
             span(waited)
         );
         self.partial.hedge_deadline = None;
+        self.partial.has_hedged = true;
         self.is_undecided() && !self.partial.is_second_round && self.spare_replicas().next().is_some()
     }
 
@@ -231,7 +241,7 @@ impl InFlightRequest {
         let has_mismatch = self.targets.has_quorum(step) && self.value_count() > 0;
         require!(step, RepliesFollowAnswers, !has_mismatch, "ignored a digest mismatch for {name}");
         let skips_spares =
-            step.protocol().reads.on_error == ReadErrorPolicy::Fail && self.targets.count(TargetState::Failed) > 0;
+            step.protocol().reads.on_error != ReadErrorPolicy::Another && self.targets.count(TargetState::Failed) > 0;
         let needs_spare = self.targets.quotas.len() == 1
             && !skips_spares
             && !self.targets.satisfy_level(step, &[TargetState::Waiting, TargetState::Responded])

@@ -4,7 +4,7 @@
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
-use crate::node::request::get::error_reply;
+use crate::node::request::get::empty_reply;
 use crate::node::request::quorum::Access;
 use crate::node::request::read::ReadState;
 use crate::node::request::repair::should_repair;
@@ -28,20 +28,27 @@ impl Requests {
         arrived_at: SimTime,
     ) {
         let Some(mut plan) = plan::plan(cx, placement, header, Access::Read) else {
-            return cx.out.reply_to_client(header, error_reply(cx, Outcome::TooFewReplicas));
+            let config = &cx.shared.config;
+            let region = cx.shared.geography.region_of(cx.id, header.op);
+            let finds_nothing = config.reads.needs_no_answer(profile.read_level, &config.per_region, region);
+            let outcome = if finds_nothing { Outcome::Ok } else { Outcome::TooFewReplicas };
+            return cx.out.reply_to_client(header, empty_reply(cx, outcome));
         };
         let may_hedge = spares::reserve_spares(self, cx, header, &mut plan);
         // A read that cannot hedge still contributes to the hedge delay estimate.
         let delay = spares::hedge_delay(self, cx, header.op, &plan.targets, profile.timeout);
-        let hedge_after = if may_hedge { delay } else { None };
+        let hedge_after = delay.filter(|&delay| may_hedge && profile.timeout.is_none_or(|timeout| delay <= timeout));
         let target_count = plan.targets.len();
-        let state = RequestState::Get(ReadState::new(should_repair(cx, header)));
+        let state = RequestState::Get(ReadState {
+            awaits_hedge: hedge_after.is_some(),
+            ..ReadState::new(should_repair(cx, header))
+        });
         let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next_stand_in), state);
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrived_at);
         self.start_get(cx, id, profile, target_count);
         if let Some(delay) = hedge_after {
-            spares::schedule_hedge(self, cx, id, delay, profile.timeout);
+            spares::schedule_hedge(self, cx, id, delay);
         }
     }
 

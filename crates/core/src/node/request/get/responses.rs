@@ -1,7 +1,7 @@
 //! Response handling for extended gets. A digest may differ from the value, Riak's "not found" may not count
 //! towards R, an error may fail the get, and a blocking read repair holds the reply back.
 
-use super::error_reply;
+use super::empty_reply;
 use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::request::read::ReadAction;
@@ -31,7 +31,10 @@ impl Requests {
         if let Some(versions) = siblings {
             let is_plain = request.level_state.is_none();
             let not_found = if is_plain { NotFoundPolicy::Counts } else { cx.shared.config.reads.not_found };
-            read.record_response(target, versions, not_found, is_decided);
+            // A late digest does not show which version is newer. ScyllaDB reads again to find out, and the model skips
+            // that round.
+            let needs_value = is_decided && !cx.shared.config.reads.compares_late_digests;
+            read.record_response(target, versions, not_found, needs_value);
         }
         if target.reply_state != ReplyState::Answered {
             let reply_state = target.reply_state;
@@ -65,6 +68,7 @@ impl Requests {
             ReadAction::Wait => {}
             ReadAction::Reply => self.repair_or_reply(cx, id),
             ReadAction::StartSecondRound => self.start_second_round(cx, id),
+            ReadAction::Fail if spares::may_recover_by_hedge(cx, request) => {}
             ReadAction::ReplyNotFound | ReadAction::Fail => self.end_without_quorum(cx, id, action),
         }
     }
@@ -96,12 +100,12 @@ impl Requests {
         let reply = if action == ReadAction::ReplyNotFound {
             let siblings = read.merged(cx.shared.config.versioning.scheme);
             Message::GetReply { outcome: Outcome::Ok, fastest: read.replies[0].0, siblings }
-        } else if cx.shared.config.reads.on_error == ReadErrorPolicy::Fail
+        } else if cx.shared.config.reads.on_error != ReadErrorPolicy::Another
             && request.targets.iter().any(|target| target.reply_state == ReplyState::Failed)
         {
-            error_reply(cx, Outcome::Refused)
+            empty_reply(cx, Outcome::Refused)
         } else {
-            error_reply(cx, Outcome::TooFewReplicas)
+            empty_reply(cx, Outcome::TooFewReplicas)
         };
         admission::reply(cx, request, reply);
         if action != ReadAction::ReplyNotFound {

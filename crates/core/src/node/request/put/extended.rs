@@ -32,6 +32,7 @@ impl Requests {
             return refuse(cx, from, arrival, Outcome::TooFewReplicas);
         };
         let Some(version) = accept(cx, from, arrival, &plan.targets) else { return };
+        let has_targets = !plan.targets.is_empty();
         let state = RequestState::Put { version: version.clone() };
         let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next_stand_in), state);
         let id = self.open.insert(request.with_level(plan.level_state));
@@ -44,6 +45,9 @@ impl Requests {
         self.defer_remote_writes(cx, id);
         self.send_writes_by_region(cx, id, 0);
         self.ack_put_if_satisfied(cx, id);
+        if !has_targets {
+            self.fail_put_if_unsatisfiable(cx, id);
+        }
         self.close(cx, id);
         self.send_to_pending(cx, id, header, &version, pending);
         instrumentation::writes_sent(self, cx, id, header, &version);
@@ -53,12 +57,31 @@ impl Requests {
     /// If the coordinator must store its own copy first, holds the other targets back as spares.
     fn defer_remote_writes(&mut self, cx: &Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the request was just opened");
-        let writes_locally_first =
-            cx.shared.config.coordination.own_copy == LocalWriteOrder::First && !cx.has_instant_storage();
+        // With instant storage, the order matters only if the copy can fail.
+        let writes_locally_first = match cx.shared.config.coordination.own_copy {
+            LocalWriteOrder::Together => false,
+            LocalWriteOrder::First => !cx.has_instant_storage(),
+            LocalWriteOrder::Required => !cx.has_instant_storage() || cx.hardware.has_disk_fault,
+        };
         if writes_locally_first && request.has_tried(cx.id) {
             let level_state = request.level_state.as_mut().expect("an extended put has a level");
+            level_state.awaits_own_copy = true;
             (request.targets, level_state.spares) =
                 request.targets.iter().copied().partition(|target| target.node == cx.id);
+        }
+    }
+
+    /// Fails a put whose coordinator could not store the first copy, if that copy is required. Source: Riak's
+    /// `waiting_local_vnode`.
+    #[cold]
+    pub(in crate::node::request) fn fail_put_without_own_copy(&mut self, cx: &mut Context, id: RequestId) {
+        if cx.shared.config.coordination.own_copy == LocalWriteOrder::Required
+            && let Some(request) = self.open.get_mut(id)
+            && request.level_state.as_ref().is_some_and(|level_state| level_state.awaits_own_copy)
+            && !request.replied
+        {
+            admission::reply(cx, request, Message::PutReply { outcome: Outcome::Timeout, version: None });
+            self.open.discard(id);
         }
     }
 
@@ -70,10 +93,11 @@ impl Requests {
         else {
             return;
         };
-        let Some(level_state) = request.level_state.as_mut().filter(|level_state| !level_state.spares.is_empty())
-        else {
+        let Some(level_state) = &mut request.level_state else { return };
+        level_state.awaits_own_copy = false;
+        if level_state.spares.is_empty() {
             return;
-        };
+        }
         let first = request.targets.len();
         request.late_targets.extend(level_state.spares.iter().map(|target| (target.replica(), cx.now)));
         request.targets.append(&mut level_state.spares);
@@ -96,7 +120,7 @@ impl Requests {
     pub(super) fn fail_put_if_unsatisfiable(&mut self, cx: &mut Context, id: RequestId) {
         if cx.shared.config.coordination.writes_fail_fast
             && let Some(request) = self.open.get_mut(id)
-            && !(request.replied || is_level_any(request) || request.can_succeed())
+            && !(request.replied || never_fails(cx, request) || request.can_succeed())
         {
             request.replied = true;
             admission::reply(cx, request, Message::PutReply { outcome: Outcome::Timeout, version: None });
@@ -120,7 +144,12 @@ impl Requests {
     }
 }
 
-/// Whether the put succeeds even if no replica stores it, as at Cassandra's consistency level ANY.
+/// Whether the put succeeds even if nothing has stored it, as at Cassandra's consistency level ANY.
+pub(super) fn never_fails(cx: &Context, request: &Request) -> bool {
+    is_level_any(request) && !cx.shared.config.coordination.any_needs_copy
+}
+
+/// Whether a hint is enough for the put to succeed.
 pub(super) fn is_level_any(request: &Request) -> bool {
     request.level_state.as_ref().is_some_and(|level_state| level_state.quotas.has_scope(Scope::HintsToo))
 }

@@ -24,7 +24,7 @@ pub struct Checks {
     pub counts_coverage: bool,
     /// Whether to skip the notices derived from a run's measurements, because nobody would read them.
     pub omits_notices: bool,
-    /// Whether a lost write comes with the incidents that led to its loss.
+    /// Whether a lost write comes with the incidents that led to its loss, and anomalies are listed.
     pub lists_incidents: bool,
     /// The scopes whose read freshness is recorded, so that it can be pooled over runs.
     pub freshness: BTreeSet<QueryFilter>,
@@ -78,6 +78,8 @@ pub struct RunResult {
     pub findings: BTreeMap<Property, PropertyResult>,
     /// How the write was lost, for each property whose first violation is a lost write.
     pub first_losses: BTreeMap<Property, Loss>,
+    /// Each event that counts as a harm, if `checks` lists incidents.
+    pub anomalies: Vec<dynamo_sim_core::check::Anomaly>,
     /// The counts of coverage points, if they were requested.
     pub coverage: Option<Coverage>,
     /// All measurements, if they were requested.

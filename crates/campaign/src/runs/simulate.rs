@@ -108,6 +108,7 @@ pub fn simulate_while(
             .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
             .collect(),
         first_losses: violations.as_ref().map(|violations| violations.first_losses().clone()).unwrap_or_default(),
+        anomalies: violations.as_ref().map(|violations| violations.anomalies().to_vec()).unwrap_or_default(),
         freshness,
         coverage,
         tail: tail.map(|recorder| recorder.finish(config, &end)).unwrap_or_default(),

@@ -18,7 +18,8 @@ pub(crate) mod query;
 pub use assumptions::{Guarantee, ViolatedPrecondition};
 pub use audit::Auditor;
 pub use checker::{
-    Checker, CheckerOptions, Incident, Loss, RetainedState, Violations, is_cut_between, is_hidden_by_truncation,
+    Anomaly, AnomalyKind, Checker, CheckerOptions, Incident, Loss, RetainedState, Violations, is_cut_between,
+    is_hidden_by_truncation,
 };
 pub use coverage::CoverageTracker;
 pub use evaluate::{ExpectationResult, Runs, Verdict, evaluate, exit_status, median, range_across_seeds};

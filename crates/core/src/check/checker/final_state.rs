@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::anomalies::{Anomaly, AnomalyKind};
 use super::ground_truth::{AckedDelete, ContentKind, EarlyLoss, WriteRecord, WriteStatus, covers};
 use super::widening::WideningTracker;
 use super::{Checker, NameResolver, entry_of};
@@ -23,6 +24,23 @@ use crate::version::{Dot, Scheme, Version};
 
 /// A suspicion that lasts this long without a fault counts as permanent.
 const PERMANENT_SUSPICION_AGE: Span = Span::from_secs(10);
+
+/// The items that lost writes had added.
+#[derive(Default)]
+struct ItemLosses {
+    items: u64,
+    /// Each write with the cause of its loss, and whether a later write has masked that.
+    writes: Vec<(KeyId, OpId, LossCause, bool)>,
+}
+
+impl ItemLosses {
+    fn add(&mut self, key: KeyId, write: &WriteRecord, cause: LossCause, is_masked: bool) {
+        if write.acked_items() > 0 {
+            self.items += write.acked_items();
+            self.writes.push((key, write.op, cause, is_masked));
+        }
+    }
+}
 
 impl Checker<'_> {
     /// Runs all checks on the nodes' final state.
@@ -54,6 +72,7 @@ impl Checker<'_> {
         }
         self.check_for_lost_writes(ending);
         self.sessions.removed_items.count_final_resurrections(&|key| self.replicas.reconciled(key, self.scheme));
+        self.list_returned_items(None);
         self.count_final_copies();
         self.count_remaining_vulnerable();
         self.count_lagging_keys(ending);
@@ -298,6 +317,10 @@ impl Checker<'_> {
                 if self.has_unread_resurrection(key, stored) {
                     self.metrics.resurrected += 1;
                     self.metrics.resurrected_lasting += 1;
+                    if self.fates.is_listing() {
+                        let write = Some(operation_of(old.write()));
+                        self.violations.anomalies.push(Anomaly::at_end(AnomalyKind::ReturnedValue, key, write));
+                    }
                 }
                 let (property, replaced_by) = if truth.is_deleted_with_ack(event) {
                     (Property::NoResurrectedDeletes, "delete")
@@ -368,7 +391,8 @@ impl Checker<'_> {
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
         let mut listed = Vec::new();
-        let mut lost_items = 0;
+        let mut lost_items = ItemLosses::default();
+        let mut anomalies = Vec::new();
         for (key, truth) in self.truth.touched_keys() {
             let present = truth.covered_puts(self.usable_copies(key), self.deletes_are_forgotten, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
@@ -395,7 +419,7 @@ impl Checker<'_> {
                         _ => LossCause::Stranded,
                     };
                     listed.push((write.op, cause));
-                    lost_items += write.acked_items();
+                    lost_items.add(key, write, cause, false);
                     lost.entry((key, cause, false)).or_insert((0, write.dot, write.op)).0 += write.acked_count;
                 }
             }
@@ -405,13 +429,16 @@ impl Checker<'_> {
                 let is_unreachable = |write: &&WriteRecord| {
                     present.contains(write.put) && !reachable.contains(write.put) && !stranded.contains(&write.put)
                 };
-                let unreachable_writes =
-                    truth.acked_writes_not_in(&reachable.seen).filter(must_survive).filter(is_unreachable);
-                self.metrics.unreachable += unreachable_writes.map(|write| u64::from(write.acked_count)).sum::<u64>();
+                for write in truth.acked_writes_not_in(&reachable.seen).filter(must_survive).filter(is_unreachable) {
+                    self.metrics.unreachable += u64::from(write.acked_count);
+                    anomalies.push(Anomaly::at_end(AnomalyKind::UnreachableWrite, key, Some(write.op)));
+                }
             }
-            if let Some(lost) = &mut self.metrics.lost_initial_values {
-                *lost += u64::from(truth.is_initial_value_lost(&present.seen, self.deletes_are_forgotten))
-                    * self.config.keys.weight(key);
+            if let Some(lost) = &mut self.metrics.lost_initial_values
+                && truth.is_initial_value_lost(&present.seen, self.deletes_are_forgotten)
+            {
+                *lost += self.config.keys.weight(key);
+                anomalies.push(Anomaly::at_end(AnomalyKind::LostInitialValue, key, None));
             }
             for put in truth.acked_writes_not_in(&present.seen).filter(must_survive) {
                 if stranded.contains(&put.put) {
@@ -423,7 +450,7 @@ impl Checker<'_> {
                 }
                 let cause = truth.loss_cause(put.put);
                 listed.push((put.op, cause));
-                lost_items += put.acked_items();
+                lost_items.add(key, put, cause, false);
                 let is_hidden_by_tombstone = cause == LossCause::Tombstone
                     || cause == LossCause::LastWriteWins
                         && self.replicas.stored_versions(key).all(Version::is_tombstone);
@@ -436,7 +463,9 @@ impl Checker<'_> {
             for (put, early_loss) in truth.early_losses() {
                 let is_lost_at_end = must_survive(&put) && !present.contains(put.put) || stranded.contains(&put.put);
                 if !is_lost_at_end && early_loss != EarlyLoss::Redundant {
-                    lost_items += put.acked_items();
+                    let cause =
+                        if let EarlyLoss::Missing(cause) = early_loss { cause } else { LossCause::LastWriteWins };
+                    lost_items.add(key, put, cause, true);
                 }
                 match (early_loss, is_lost_at_end) {
                     (EarlyLoss::Shadowed, true) => self.metrics.shadowed_and_lost += u64::from(put.acked_count),
@@ -450,19 +479,31 @@ impl Checker<'_> {
             }
             self.metrics.masked_keys += u64::from((self.metrics.masked_writes, masked.len()) != masked_before);
         }
-        for (record, cause) in listed {
+        self.list_lost_puts(listed);
+        self.list_anomalies(anomalies);
+        self.report_lost_items(lost_items);
+        self.report_lost(lost);
+        self.report_masked(masked);
+        self.count_stored_failed_writes();
+    }
+
+    fn list_lost_puts(&mut self, records: Vec<(OpId, LossCause)>) {
+        for (record, cause) in records {
             for put in self.swept.represented_puts(record) {
                 self.metrics.lost_puts.push(put);
                 self.violations.lost_writes.insert(put, self.fates.loss(record, cause, false));
             }
         }
-        if let Some(total) = &mut self.metrics.lost_items {
-            *total += lost_items;
-            self.metrics.items_of_lost_writes = lost_items;
+    }
+
+    fn report_lost_items(&mut self, losses: ItemLosses) {
+        let Some(total) = &mut self.metrics.lost_items else { return };
+        *total += losses.items;
+        self.metrics.items_of_lost_writes = losses.items;
+        for (key, op, cause, is_masked) in losses.writes {
+            let loss = self.fates.loss(op, cause, is_masked);
+            self.list_anomalies([Anomaly::of_loss(AnomalyKind::ItemsOfLostWrite, key, op, loss)]);
         }
-        self.report_lost(lost);
-        self.report_masked(masked);
-        self.count_stored_failed_writes();
     }
 
     /// A failed write that ends up stored has taken effect.
@@ -487,6 +528,8 @@ impl Checker<'_> {
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
         for ((key, cause, is_hidden_recreation), (count, dot, op)) in lost {
             self.metrics.record_lost(cause, count.into());
+            let loss = self.fates.loss(op, cause, false);
+            self.list_anomalies([Anomaly::of_loss(AnomalyKind::LostWrite, key, op, loss.clone())]);
             let key = self.key_name(key);
             let dot = self.dot_name(dot);
             let session = self.session_name(op.session());
@@ -504,7 +547,6 @@ impl Checker<'_> {
                 )
             };
             let involved = [key, self.write_name(op)];
-            let loss = self.fates.loss(op, cause, false);
             self.violations.add_loss(Property::NoLostAcknowledgedWrites, (None, &loss), &involved, example);
             if !super::allowed_losses::is_allowed(cause, self.config) {
                 self.violations.add_loss(Property::LossesAreExplained, (None, &loss), &involved, example);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::fates::Fate;
 use super::ground_truth::{EarlyLoss, covers};
-use super::{Checker, Loss};
+use super::{Anomaly, AnomalyKind, Checker, Loss};
 use crate::check::properties::Property;
 use crate::kernel::ids::{GroupId, KeyId, OpId};
 use crate::kernel::key_map::KeyMap;
@@ -81,6 +81,11 @@ impl Checker<'_> {
         let other = self.session_name(operation_of(rival.write()).session());
         let incident = self.fates.at(self.now).incident(version, Fate::Superseded(rival));
         let loss = Loss { cause: incident.cause, incidents: vec![incident] };
+        let kind =
+            if early_loss == EarlyLoss::Shadowed { AnomalyKind::ShadowedWrite } else { AnomalyKind::MaskedWrite };
+        if let Some(anomaly) = self.list_anomaly(kind, (op, key), Some(op)) {
+            anomaly.loss = Some(loss.clone());
+        }
         let involved = [name, self.write_name(op)];
         self.violations.add_loss(Property::NoLostAcknowledgedWrites, (Some(self.now), &loss), &involved, || {
             format!(
@@ -120,10 +125,11 @@ impl Checker<'_> {
     pub(super) fn report_masked(&mut self, masked: BTreeMap<(KeyId, LossCause), (u32, OpId)>) {
         for ((key, cause), (count, op)) in masked {
             self.metrics.masked_writes += u64::from(count);
+            let loss = self.fates.loss(op, cause, true);
+            self.list_anomalies([Anomaly::of_loss(AnomalyKind::MaskedWrite, key, op, loss.clone())]);
             let key = self.key_name(key);
             let session = self.session_name(op.session());
             let involved = [key, self.write_name(op)];
-            let loss = self.fates.loss(op, cause, true);
             self.violations.add_loss(Property::NoLostAcknowledgedWrites, (None, &loss), &involved, || {
                 format!(
                     "a write of {key}, acknowledged to {session}, was lost (cause: {}) before the next write to \

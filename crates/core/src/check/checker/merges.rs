@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::Checker;
+use super::{AnomalyKind, Checker};
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, RunConfig, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{KeyId, OpId};
@@ -84,6 +84,9 @@ impl Checker<'_> {
             });
         }
         *self.metrics.lost_items.get_or_insert(0) += lost;
+        if lost > 0 {
+            self.list_anomaly(AnomalyKind::DroppedItems, (op, key), None);
+        }
         let client = self.session_name(session);
         let key = self.key_name(key);
         let count = siblings.len();

@@ -9,6 +9,7 @@
 
 mod acks;
 mod allowed_losses;
+mod anomalies;
 mod backlog;
 mod bans;
 mod batches;
@@ -59,6 +60,7 @@ use crate::protocol::operation::Outcome;
 use crate::version::Scheme;
 use crate::workload::OpKind;
 
+pub use anomalies::{Anomaly, AnomalyKind};
 use backlog::{Backlog, DeferredEvent};
 use batches::SentBatches;
 use exchanges::SentKeys;
@@ -213,7 +215,7 @@ impl<'a> Checker<'a> {
         self.merges = self.metrics.lost_items.map(|_| MergeTracker::default());
     }
 
-    /// Enables [`CheckerMetrics::lost_puts`], [`Violations::lost_writes`] and [`Loss::incidents`].
+    /// Enables [`CheckerMetrics::lost_puts`], [`Violations::lost_writes`], [`Violations::anomalies`] and [`Loss::incidents`].
     pub fn list_lost_writes(&mut self) {
         self.fates.start_listing();
         self.swept.merged_puts = Some(Default::default());

@@ -70,6 +70,7 @@ impl Checker<'_> {
             if self.sessions.irregular_keys.insert(key) {
                 self.metrics.irregular_keys += self.config.keys.weight(key);
             }
+            self.list_anomaly(super::AnomalyKind::StaleRead, (finished.op, key), None);
             let name = self.session_name(finished.session);
             let key = self.key_name(key);
             self.violated(Property::Regular, &[key], || {

@@ -1,10 +1,10 @@
 //! Checks read results for read-your-writes and monotonic reads (Terry et al. 1994), invented values and resurrected
 //! deletes.
 
-use super::Checker;
 use super::backlog::CompletedOp;
 use super::ground_truth::{WriteRecord, WriteStatus};
 use super::session_history::Turn;
+use super::{AnomalyKind, Checker};
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
 use crate::measure::metrics::SessionGuarantee;
@@ -63,9 +63,11 @@ impl Checker<'_> {
             tally.false_siblings += false_siblings;
         });
         if let Some(missed) = missed_write {
+            self.list_missed_version(completed, SessionGuarantee::ReadYourWrites, &missed);
             self.report_missed_version(completed, Property::ReadYourWrites, "its own acknowledged write", &missed);
         }
         if let Some(missed) = missed_read {
+            self.list_missed_version(completed, SessionGuarantee::MonotonicReads, &missed);
             self.report_missed_version(
                 completed,
                 Property::MonotonicReads,
@@ -76,7 +78,16 @@ impl Checker<'_> {
         let reconciled = || self.replicas.reconciled(key, self.scheme);
         self.metrics.resurrected +=
             self.sessions.removed_items.count_resurrected(key, completed.sent_at, read, &reconciled);
+        if !self.sessions.removed_items.returned.is_empty() {
+            self.list_returned_items(Some(completed.op));
+        }
         self.check_resurrected_deletes(completed, read);
+    }
+
+    #[cold]
+    fn list_missed_version(&mut self, completed: &CompletedOp, guarantee: SessionGuarantee, missing: &Version) {
+        let write = operation_of(missing.write());
+        self.list_anomaly(AnomalyKind::SessionViolation(guarantee), (completed.op, completed.key), Some(write));
     }
 
     #[cold]
@@ -143,7 +154,9 @@ impl Checker<'_> {
             None => values().find(|write| truth.is_deleted_long_ago(write.event) && !is_superseded(write)),
         };
         if let Some(old) = old {
-            let write = self.write_name(old.op);
+            let old = old.op;
+            let write = self.write_name(old);
+            self.list_anomaly(AnomalyKind::ReturnedValue, (completed.op, key), Some(old));
             match resurrected_delete {
                 Some(index) => self.truth.key_mut(key).deletes_mut()[index].resurrected = true,
                 None => self.truth.key_mut(key).record_old_resurrection(),

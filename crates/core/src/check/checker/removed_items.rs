@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
 
+use super::AnomalyKind;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -34,6 +35,8 @@ pub(super) struct RemovedItems {
     pub permanent_resurrections: u64,
     /// Permanent resurrections whose read also had a sibling without the item.
     pub resurrected_by_union: u64,
+    /// The resurrections that the checker has yet to list.
+    pub returned: Vec<(KeyId, AnomalyKind)>,
 }
 
 /// The last read of a key. The next read is checked only where it differs from this one.
@@ -195,6 +198,7 @@ impl RemovedItems {
                 let is_unresolved = self.removed[generation].get(key, item).is_some_and(|removal| removal.is_counted);
                 if is_unresolved && union_contains(&reconciled(key), item) {
                     self.permanent_resurrections += 1;
+                    self.returned.push((key, AnomalyKind::ReturnedItem { item, is_lasting: true }));
                     for removed in &mut self.removed {
                         removed.forget(key, item);
                     }
@@ -238,6 +242,7 @@ impl RemovedItems {
             if applicable.iter().any(Option::is_some) && union_contains(read, item) {
                 resurrected += u64::from(applicable.iter().flatten().any(|removal| !removal.is_counted));
                 let is_permanent = union_contains(&cluster_state, item);
+                self.returned.push((key, AnomalyKind::ReturnedItem { item, is_lasting: is_permanent }));
                 if is_permanent {
                     self.permanent_resurrections += 1;
                     self.resurrected_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{DisplayName, Loss};
+use super::{Anomaly, DisplayName, Loss};
 use crate::check::opportunities::Opportunities;
 use crate::check::properties::Property;
 use crate::cluster::observation::BacklogKind;
@@ -20,6 +20,7 @@ pub struct Violations {
     /// The loss of each property's first violation, if that is a lost write.
     first_losses: BTreeMap<Property, Loss>,
     pub(super) lost_writes: BTreeMap<OpId, Loss>,
+    pub(super) anomalies: Vec<Anomaly>,
     pub(super) undecided: u64,
     pub(super) has_late_write: bool,
     pub(super) opportunities: Opportunities,
@@ -87,6 +88,11 @@ impl Violations {
     /// Returns the writes that the final state lacks, if the checker was asked to list them.
     pub fn lost_writes(&self) -> &BTreeMap<OpId, Loss> {
         &self.lost_writes
+    }
+
+    /// Returns each event that counts as a harm, if the checker was asked to list lost writes.
+    pub fn anomalies(&self) -> &[Anomaly] {
+        &self.anomalies
     }
 
     /// Returns the site of each property's first violation, by property name.

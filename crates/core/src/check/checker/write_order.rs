@@ -1,9 +1,9 @@
 //! Checks monotonic writes and writes-follow-reads (Terry et al. 1994). Both require that a replica which stores a
 //! write also has the versions that the session wrote or read before, and that the write is ordered after those.
 
-use super::Checker;
 use super::backlog::CompletedOp;
 use super::ground_truth::{covers, is_covered};
+use super::{AnomalyKind, Checker};
 use crate::check::properties::Property;
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
 use crate::measure::metrics::SessionGuarantee;
@@ -36,8 +36,11 @@ impl Checker<'_> {
         let op = write.op;
         let scope = write.extras.as_ref().and_then(|extras| extras.session_scope);
         for kind in write.violated_dependencies(is_missing) {
-            let (property, _, earlier) = GUARANTEES[kind];
+            let (property, guarantee, earlier) = GUARANTEES[kind];
             self.record_session_violation(key, version, kind, scope);
+            if let Some(anomaly) = self.list_anomaly(AnomalyKind::SessionViolation(guarantee), (op, key), Some(op)) {
+                anomaly.node = Some(node);
+            }
             let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
             self.violated(property, &[node, key, self.write_name(op)], || {
                 format!("{node} stores a write by {session} to {key}, but is missing {earlier}")
@@ -60,7 +63,8 @@ impl Checker<'_> {
                 && (!may_be_gone(earlier, scheme, deletes_are_forgotten) || is_stored(earlier))
         };
         for kind in write.violated_dependencies(wins) {
-            let (property, _, earlier) = GUARANTEES[kind];
+            let (property, guarantee, earlier) = GUARANTEES[kind];
+            self.list_anomaly(AnomalyKind::SessionViolation(guarantee), (op, key), Some(op));
             self.record_session_violation(key, version, kind, Some((windows, group)));
             let (key, session) = (self.key_name(key), self.session_name(op.session()));
             self.violated(property, &[key, self.write_name(op)], || {

@@ -6,6 +6,7 @@
 
 pub use drift::{Drift, main_metrics};
 pub use file_diff::{FileDiff, ValueMismatch};
+pub use fresh_runs::{Regression, regressions};
 use serde::Serialize;
 
 mod client_groups;
@@ -14,6 +15,7 @@ mod drift;
 mod family;
 mod file_diff;
 mod fisher;
+mod fresh_runs;
 mod guarantees;
 mod input_diff;
 mod matching;
@@ -44,6 +46,9 @@ use matching::{SettingMatches, unify_axis_spellings};
 use setting::SettingComparison;
 pub use side::ComparisonSide;
 use side::StoredSetting;
+
+/// The relative change of a main metric that is ignored by default.
+pub const DEFAULT_TOLERANCE: f64 = 0.05;
 
 const SIDE_NAMES: [&str; 2] = ["old", "new"];
 const QUANTILES: [f64; 3] = [0.5, 0.99, 0.999];
@@ -382,16 +387,7 @@ impl ComparisonReport {
             ..row
         };
 
-        for measurement in &mut comparison.rows {
-            measurement.withhold_verdict_without_direction();
-        }
-        comparison.conditions.mark_confounded(&mut comparison.rows);
-        if comparison.conditions.describe_differences().is_none() {
-            for measurement in &mut comparison.rows {
-                measurement.credit_gained_guarantee();
-            }
-        }
-        let second_tier = comparison.second_tier.rows(test_counts, &comparison.conditions, &comparison.rows);
+        let second_tier = comparison.finish(test_counts);
         for verdict::Measurement { row, .. } in comparison.rows {
             let rows = if row.verdict == ChangeVerdict::Changed { &mut self.also_changed } else { &mut self.rows };
             rows.push(with_setting(row));

@@ -47,11 +47,16 @@ fn has_faults(setting: &StoredSetting) -> bool {
     has_random_faults(spec) || spec.script.iter().any(|step| step.action.is_fault())
 }
 
+fn builds_differ([old, new]: [&ComparisonSide<'_>; 2]) -> bool {
+    old.results.build() != new.results.build()
+}
+
 const COUNTED_DIFFERENTLY: &str = "the two builds count this differently, so rerun the baseline";
 
 /// The comparison of one setting's old and new runs.
 pub(super) struct SettingComparison<'a> {
-    sides: [&'a ComparisonSide<'a>; 2],
+    /// `None` for runs that this build has just simulated.
+    sides: Option<[&'a ComparisonSide<'a>; 2]>,
     pub settings: [&'a StoredSetting; 2],
     pub name: String,
     pub conditions: TestConditions,
@@ -73,12 +78,22 @@ pub(super) struct SettingComparison<'a> {
 impl<'a> SettingComparison<'a> {
     pub(super) fn new(
         sides: [&'a ComparisonSide<'a>; 2],
-        SettingPair { settings, name, swapped_regions }: SettingPair<'a>,
+        pair: SettingPair<'a>,
         tolerance: f64,
     ) -> Result<SettingComparison<'a>, StoredError> {
-        let mut runs = [sides[0].load_runs(settings[0].index)?, sides[1].load_runs(settings[1].index)?];
+        let runs = [sides[0].load_runs(pair.settings[0].index)?, sides[1].load_runs(pair.settings[1].index)?];
+        Ok(SettingComparison::from_runs(Some(sides), pair, runs, tolerance))
+    }
+
+    pub(super) fn from_runs(
+        sides: Option<[&'a ComparisonSide<'a>; 2]>,
+        SettingPair { settings, name, swapped_regions }: SettingPair<'a>,
+        mut runs: [Vec<StoredRun>; 2],
+        tolerance: f64,
+    ) -> SettingComparison<'a> {
+        let are_cases = sides.map_or([false; 2], |sides| sides.map(ComparisonSide::has_cases));
         let stranded_note = stranded_writes::exclude_if_one_sided(&mut runs);
-        let mut pairs = PairedRuns::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
+        let mut pairs = PairedRuns::new(&runs[0], &runs[1], are_cases == [true; 2]);
         for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
             if let Some(spec) = &setting.spec {
                 parts.add_spec(spec);
@@ -86,14 +101,13 @@ impl<'a> SettingComparison<'a> {
         }
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
         pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
-            && sides[0].results.build() == sides[1].results.build()
-            && changed_files(sides).is_empty();
+            && sides.is_none_or(|sides| !builds_differ(sides) && changed_files(sides).is_empty());
         pairs.both_have_faults = settings.into_iter().all(has_faults);
         let mut conditions = specs.map(|(old, new)| TestConditions::between(old, new)).unwrap_or_default();
         conditions.swapped_regions = swapped_regions;
         // A drill adapts its target and kind of crash to the cluster, so two drills count as equal if their steps have
         // the same durations.
-        if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
+        if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && are_cases[0]) {
             conditions.faults_differ =
                 !old.script.iter().map(|step| step.for_).eq(new.script.iter().map(|step| step.for_));
         }
@@ -132,20 +146,38 @@ impl<'a> SettingComparison<'a> {
         comparison.add_new_notices();
         comparison.add_latencies(&pairs);
         comparison.rows.extend(pairs.deadline_rows());
-        let user_metrics = sides.map(|side| &side.results.manifest().user_metrics);
-        comparison.rows.extend(pairs.user_rows(user_metrics, &mut comparison.notes));
+        if let Some(sides) = sides {
+            let user_metrics = sides.map(|side| &side.results.manifest().user_metrics);
+            comparison.rows.extend(pairs.user_rows(user_metrics, &mut comparison.notes));
+        }
         let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.is_counted_differently |= !recounted.is_empty();
         comparison.add_groups(&runs);
         // A subject that the builds count differently overall is also counted differently per group.
         comparison.rows.retain(|measurement| !recounted.contains(&measurement.subject));
-        comparison.add_second_tier(&pairs, tolerance);
-        Ok(comparison)
+        comparison.add_second_tier(&pairs, are_cases[0], tolerance);
+        comparison
+    }
+
+    /// Adjusts the assigned verdicts to the test conditions, and returns the rows of the second tier. `test_counts`
+    /// covers the whole table.
+    pub(super) fn finish(&mut self, test_counts: [usize; 2]) -> Vec<Change> {
+        for measurement in &mut self.rows {
+            measurement.withhold_verdict_without_direction();
+        }
+        self.conditions.mark_confounded(&mut self.rows);
+        if self.conditions.describe_differences().is_none() {
+            for measurement in &mut self.rows {
+                measurement.credit_gained_guarantee();
+            }
+        }
+        self.second_tier.rows(test_counts, &self.conditions, &self.rows)
     }
 
     fn add_new_notices(&mut self) {
         let [old, new] = self.settings;
-        let [old_manifest, new_manifest] = self.sides.map(|side| side.results.manifest());
+        let Some(sides) = self.sides else { return };
+        let [old_manifest, new_manifest] = sides.map(|side| side.results.manifest());
         let has_same_messages = old_manifest.has_same_messages(new_manifest);
         for notice in added_notices(&old.notices, &new.notices, has_same_messages) {
             // Skip the notice about partial quorums, since the comparison of guarantees covers them.
@@ -155,15 +187,14 @@ impl<'a> SettingComparison<'a> {
         }
     }
 
-    fn add_second_tier(&mut self, pairs: &PairedRuns<'_>, tolerance: f64) {
+    fn add_second_tier(&mut self, pairs: &PairedRuns<'_>, are_drills: bool, tolerance: f64) {
         // Two builds may count the same events differently, which is not a change in the cluster.
-        let [old, new] = self.sides.map(|side| side.results);
-        if old.build() != new.build() && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
+        if self.sides.is_some_and(builds_differ) && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
             return;
         }
-        self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
+        self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, are_drills, tolerance);
         let has_parts = pairs.pairs.iter().flatten().any(|run| run.metrics().len() > 1);
-        for (side, name) in self.sides.iter().zip(SIDE_NAMES) {
+        for (side, name) in self.sides.iter().flatten().zip(SIDE_NAMES) {
             if has_parts && (side.journal.is_none() || !side.results.manifest().contents().has_subset_metrics) {
                 self.notes.push(format!(
                     "not compared: regions, and most per-window and per-group metrics; the {name} results do not \
@@ -179,8 +210,8 @@ impl<'a> SettingComparison<'a> {
         let mut too_few = Vec::new();
         for (op, kind) in OPS.into_iter().enumerate() {
             let pooled = pairs.pooled_latencies(op);
-            let missing_sides =
-                (0..2).filter(|side| pooled[*side].is_none() && matches!(sides[*side].results, Results::Sweep(_)));
+            let is_sweep = |side: usize| sides.is_some_and(|sides| matches!(sides[side].results, Results::Sweep(_)));
+            let missing_sides = (0..2).filter(|side| pooled[*side].is_none() && is_sweep(*side));
             self.notes.extend(missing_sides.map(|side| {
                 format!(
                     "the {} results have no per-run latency histograms; rerun the sweep with this version",
@@ -190,8 +221,8 @@ impl<'a> SettingComparison<'a> {
             for q in QUANTILES {
                 let values = [0, 1].map(|side| match &pooled[side] {
                     Some(pool) => quantile_ms(&pool.ok, q),
-                    None if sides[side].has_cases() => None,
-                    None => sides[side].latency_quantile(self.settings[side].index, kind, q),
+                    None if sides?[side].has_cases() => None,
+                    None => sides?[side].latency_quantile(self.settings[side].index, kind, q),
                 });
                 let row = match &pooled {
                     // If the new side has no such operations at all, "too few operations" would be the wrong
@@ -370,6 +401,7 @@ impl<'a> SettingComparison<'a> {
             self.rows.push(pairs.untested_row(MeasureKind::Guarantee, measure_name(property), "guarantee", [None; 2]));
             self.rows.len() - 1
         });
+        self.rows[index].lost_property = Some(property);
         self.rows[index].row.lost_guarantee.get_or_insert(match CheckHarmKind::from_property(property) {
             Some(harm) => format!("{}{scope}, because {reason}", harm.declaration().risk),
             None => format!("`{}` can be violated{scope}, because {reason}", property.name()),
@@ -392,22 +424,20 @@ impl<'a> SettingComparison<'a> {
     /// Removes empty and incomparable rows, and returns the subjects that the two builds count differently.
     fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<MeasureKind> {
         let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
-        let [old_manifest, new_manifest] = self.sides.map(|side| side.results.manifest());
-        let is_older_format =
-            old_manifest.may_lack_metrics_of(new_manifest) && self.conditions.describe_differences().is_none();
+        let manifests = self.sides.map(|sides| sides.map(|side| side.results.manifest()));
+        let is_older_format = manifests.is_some_and(|[old, new]| old.may_lack_metrics_of(new))
+            && self.conditions.describe_differences().is_none();
         let [old, new] = self.settings;
-        let builds = self.sides.map(|side| side.results.manifest().build());
-        let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
+        let only_builds_differ = manifests.is_some_and(|[old, new]| old.build() != new.build()) && old.spec == new.spec;
         let settle = self.conditions.settle;
         let notes = &mut self.notes;
         let mut recounted = Vec::new();
         self.rows.retain(|Measurement { subject, row, worst_run: worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
-            let difference = match subject {
-                MeasureKind::Harm(CheckHarmKind::ReturningDeletes) => resurrection_counting_note(
-                    old_manifest.contents().resurrections,
-                    new_manifest.contents().resurrections,
-                ),
+            let difference = match (subject, manifests) {
+                (MeasureKind::Harm(CheckHarmKind::ReturningDeletes), Some([old, new])) => {
+                    resurrection_counting_note(old.contents().resurrections, new.contents().resurrections)
+                }
                 _ => None,
             };
             let reason = match *subject {
@@ -496,6 +526,7 @@ impl<'a> SettingComparison<'a> {
             rows.extend(pairs.latency_rows());
             for measurement in &mut rows {
                 measurement.row.measure += &format!(" of {name}");
+                measurement.is_of_one_group = true;
             }
             self.rows.extend(rows);
         }

@@ -68,6 +68,9 @@ pub(super) struct Measurement {
     pub has_no_more_events: bool,
     /// For a harm, whether the change rules it out.
     pub gains_guarantee: bool,
+    /// The property whose guarantee the change loses.
+    pub lost_property: Option<dynamo_sim_core::check::Property>,
+    pub is_of_one_group: bool,
     /// For a percentile, its quantile (such as 0.99) and the new latencies.
     pub percentile: Option<(f64, LatencyPool)>,
     /// The table cells to display, if they may differ from the values in `row`.
@@ -136,6 +139,13 @@ pub(super) fn is_one_polling_interval(resolution: f64, means: [f64; 2], cells: O
 }
 
 impl Measurement {
+    pub(super) fn overall_harm(&self) -> Option<CheckHarmKind> {
+        match self.subject {
+            MeasureKind::Harm(kind) if !self.is_of_one_group => Some(kind),
+            _ => None,
+        }
+    }
+
     fn has_differences(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
     }

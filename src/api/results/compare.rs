@@ -18,7 +18,7 @@ pub struct CompareOptions {
 
 impl Default for CompareOptions {
     fn default() -> CompareOptions {
-        CompareOptions { tolerance: 0.05 }
+        CompareOptions { tolerance: dynamo_sim_compare::DEFAULT_TOLERANCE }
     }
 }
 

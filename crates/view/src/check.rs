@@ -22,6 +22,7 @@ use dynamo_sim_search::Diagnosis;
 use dynamo_sim_search::check::{
     CheckHarm, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_cross_seed,
 };
+pub use fixes::price;
 use fixes::{effect_to_json, fix_line};
 pub(super) use scope::describe_pinned_fields;
 use serde_json::{Value as Json, json};

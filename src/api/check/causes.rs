@@ -1,15 +1,12 @@
 //! Repeats individual runs of a check with a write tracker, to explain their violations and stale reads.
 
-use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_search::check::CheckHarmExt;
 use std::sync::Arc;
 
-use dynamo_sim_campaign::harms::{CheckHarmKind, ruled_out_by};
+use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::runs::Checks;
-use dynamo_sim_core::check::{Property, Subject};
-use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Problem, Seeds};
+use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Seeds};
 use dynamo_sim_search::{Diagnosis, Examiner};
 use dynamo_sim_trace::explain::WriteTracker;
 
@@ -18,10 +15,14 @@ use crate::api::{Host, Scenario};
 /// The number of failing runs whose causes are determined. Each takes up to one more run.
 const MAX_EXAMINED_RUNS: usize = 20;
 
+/// The number of examined runs if the check has not recorded where their violations are. Each takes two more runs.
+const MAX_UNSIGHTED_RUNS: usize = 5;
+
 /// The budget for finding the faults that a violation needs, in small scripts. Each costs about half a run.
 const ISOLATION_BUDGET: u64 = 80;
 
 /// Diagnoses the first run with the most frequent violation. `harms` returns the explained harms, which are costly.
+/// Returns `None` unless it violates a property, or a limit on a harm.
 pub(in crate::api) fn diagnose_first_violation<'h>(
     scenario: &Scenario,
     check: &Check<'_>,
@@ -31,43 +32,39 @@ pub(in crate::api) fn diagnose_first_violation<'h>(
 ) -> Option<Diagnosis> {
     let host = &*scenario.host;
     let violations = seeds.violations();
-    let (description, runs) = violations.first()?;
-    let metric = violated_metric(check, description);
-    let property = Property::from_name(description).or_else(|| ruled_out_by(metric?));
-    let property = property.filter(|property| WriteTracker::can_explain(*property))?;
-    let examiner = Examiner { files: scenario.loader(), property, is_stopped: &|| host.is_stopped() };
-    let failures = Vec::from_iter(runs.iter().take(MAX_EXAMINED_RUNS).map(|(failure, _)| *failure));
+    let (_, runs) = violations.first()?;
+    let (first, first_violation) = runs[0];
+    let problem = check.problem(first_violation)?;
+    let symptom = &check.symptom(problem)?;
+    let examiner = Examiner { files: scenario.loader(), symptom, is_stopped: &|| host.is_stopped() };
     let config = |failure: &Failure| check.config(failure.seed, &failure.setting);
-    let key = failures[0].sightings.get(&property).map(|sighting| sighting.key);
-    let violation = &host.catch_unless_stopped(|| examiner.examine(&config(failures[0])?, key)).ok()??;
-    let explanation = violation.explanation.as_ref()?;
+    let sighted = symptom.property.filter(|_| symptom.starts_with_property());
+    let sighting = |failure: &Failure| failure.sightings.get(&sighted?).copied();
+    let key = sighting(first).map(|sighting| sighting.key);
+    let violation = &host.catch_unless_stopped(|| examiner.examine(&config(first)?, key)).ok()??;
 
-    let changed = |overrides: &Overrides| check.spec(failures[0].seed, failures[0].setting_number, overrides);
+    let setting = first.setting_number;
+    let changed = |overrides: &Overrides| check.spec(first.seed, setting, overrides);
     let spec = changed(&Vec::new())?;
-    let (replay, _) = examiner.isolate(&spec, violation, ISOLATION_BUDGET);
-    let problem = metric.and_then(CheckHarmKind::from_metric).map_or(Problem::Violation(property), Problem::Harm);
-    let assess = |overrides: &Overrides| judge.assess(problem, failures[0].setting_number, overrides);
+    let replay = violation.explanation.as_ref().and_then(|_| examiner.isolate(&spec, violation, ISOLATION_BUDGET).0);
+    let assess = |overrides: &Overrides, demand| judge.assess(problem, setting, overrides, demand);
     let cure = examiner.find_cure((&spec, violation), replay.as_ref(), harms, &changed, &assess);
+    let cure = cure.and_then(|(cure, effect)| {
+        let effect = judge.with_price(effect, setting, &cure.overrides)?;
+        Some((cure, effect))
+    });
+    let Some(explanation) = &violation.explanation else {
+        return Some(Diagnosis::from_assumptions(&examiner, (&spec, violation), cure));
+    };
 
-    let others = host.map(&failures[1..], |failure| {
-        let find = || examiner.find_mechanism(*failure.sightings.get(&property)?, || config(failure));
+    let examined = if sighted.is_some() { MAX_EXAMINED_RUNS } else { MAX_UNSIGHTED_RUNS };
+    let others = Vec::from_iter(runs.iter().take(examined).skip(1).map(|(failure, _)| *failure));
+    let others = host.map(&others, |failure| {
+        let find = || examiner.find_mechanism(sighting(failure), || config(failure));
         (failure.seed, host.catch_unless_stopped(find).ok().flatten())
     });
-    let mechanisms = [(failures[0].seed, Some(explanation.cause.mechanism))].into_iter().chain(others);
+    let mechanisms = [(first.seed, Some(explanation.cause.mechanism))].into_iter().chain(others);
     Some(Diagnosis::new(&examiner, (violation, explanation), replay.as_ref(), cure, mechanisms))
-}
-
-/// Returns the metric that the expectation called `name` limits.
-fn violated_metric<'c>(check: &'c Check<'_>, name: &str) -> Option<&'c Metric> {
-    let mut matching = check
-        .campaign
-        .expectations
-        .iter()
-        .filter(|expectation| (0..expectation.settings.len()).any(|index| expectation.text(index) == name));
-    matching.find_map(|expectation| match &expectation.subject {
-        Subject::Metric { query, .. } => Some(&query.metric),
-        Subject::Property { .. } => None,
-    })
 }
 
 /// Finds the most common reason why reads missed a write, and stores it in the harm's `cause`. For each kind of harm,

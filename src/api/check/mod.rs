@@ -24,7 +24,7 @@ use dynamo_sim_scenario::Node;
 use dynamo_sim_scenario::generate::{Additions, PinnedField, Swarm};
 use dynamo_sim_search::check::{CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
 use dynamo_sim_search::{Diagnosis, check};
-use dynamo_sim_view::check::Report;
+use dynamo_sim_view::check::{Report, price};
 use dynamo_sim_view::{check_format as report, ci};
 
 use super::host::Abort;
@@ -171,7 +171,7 @@ impl Scenario {
             ))
         };
         let harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        let Causes { harms, diagnosis, experiment_runs } = self.find_causes(&check, &seeds, harms, options, &simulate);
+        let Causes { harms, diagnosis, experiment_runs } = self.find_causes(&check, &seeds, harms, options);
         if host.is_stopped() {
             return Err(self.report_interrupted_check(&seeds, last, additions));
         }
@@ -209,20 +209,22 @@ impl Scenario {
         seeds: &check::Seeds,
         harms: Vec<CheckHarm>,
         options: &CheckOptions,
-        simulate: &Simulator<'_>,
     ) -> Causes {
         let host = &*self.host;
         let run_trials = |trials: &[Trial], done, budget| {
             host.progress(Progress::Experiments { done, budget });
             let changed = check.changed_scenarios(trials);
             host.map(trials, |trial| {
-                host.catch_unless_stopped(|| check.run_trial(trial, &changed, simulate)).ok().flatten()
+                let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
+                    host.simulate(config, setting, checks, trial.needs_measurements(), None).map_err(abort_message)
+                };
+                host.catch_unless_stopped(|| check.run_trial(trial, &changed, &simulate)).ok().flatten()
             })
         };
-        let judge = Judge::new(check, seeds, &run_trials);
+        let judge = Judge::new(check, seeds, &run_trials, price);
         let explain = |depth| {
             let mut harms = harms.clone();
-            // A summary with a diagnosis shows no other cause.
+            // A summary of a pass, or with a diagnosis, shows no other cause.
             if depth == Depth::CauseAndFix {
                 causes::explain_stale_reads(host, check, &mut harms);
             }
@@ -233,7 +235,7 @@ impl Scenario {
         let diagnose = || causes::diagnose_first_violation(self, check, seeds, &judge, &|| &explained.0);
         let diagnosis = if check.is_built_in() { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
         let is_diagnosis_enough = options.is_summary_only
-            && diagnosis.is_some()
+            && (diagnosis.is_some() || seeds.failures.is_empty())
             && !Report::summarizes_causes_beside_diagnosis(seeds, check.user_expectation_count());
         let (harms, runs) = if is_diagnosis_enough { explain(Depth::NeedForFaults) } else { explained.clone() };
         Causes { harms, diagnosis, experiment_runs: runs + judge.runs() }

@@ -97,6 +97,8 @@ pub struct Counterexample {
     store_file: Option<Json>,
     /// Why the result may have another cause than the original violation.
     doubt: Option<String>,
+    /// Why the test may stay red after the fix.
+    test_doubt: Option<String>,
     /// Whether this is a test that no change of the clients' merge can make pass.
     has_literal_merges: bool,
 }
@@ -242,7 +244,11 @@ impl Scenario {
         let has_base = options.as_test && !is_interrupted && self.source_file().is_some();
         let extension = if has_base { self.test_from_shrunk(selection.setting(), &result.spec) } else { None };
         let store_file = self.with_store(selection.setting(), &result.spec);
-        let doubt = isolated.and_then(|isolated| self.doubt_about_cause(&isolated, &result.spec));
+        let doubt = isolated.as_ref().and_then(|isolated| self.doubt_about_cause(isolated, &result.spec));
+        let test_doubt = match (&isolated, &extension) {
+            (Some(isolated), Some(test)) if doubt.is_none() => self.doubt_about_test(isolated, &test.text()),
+            _ => None,
+        };
         let is_test = options.as_test;
         let has_literal_merges = is_test && shrink::has_literal_merges(&start, &result.spec);
         let counterexample = Counterexample {
@@ -253,6 +259,7 @@ impl Scenario {
             has_base,
             store_file,
             doubt,
+            test_doubt,
             has_literal_merges,
         };
         Ok((counterexample, prepared))
@@ -320,11 +327,13 @@ impl Counterexample {
             let cluster = &mut file["cluster"];
             let replication = &spec.cluster.replication;
             cluster["versioning"] = spec.cluster.versioning.encode();
+            // A count would replace a level or the replicas per region.
+            let written = spec.encode()["cluster"]["replication"].take();
             let fields = [("n", replication.n.encode()), ("r", replication.r.encode()), ("w", replication.w.encode())];
             for (field, value) in fields.into_iter().chain([("quorum", replication.quorum.encode())]) {
                 let slot = &mut cluster["replication"][field];
                 if slot.is_null() {
-                    *slot = value.clone();
+                    *slot = written.get(field).cloned().unwrap_or(value);
                 }
             }
         }
@@ -381,6 +390,9 @@ impl Counterexample {
         }
         if let Some(doubt) = self.doubt.as_ref().filter(|_| !self.is_interrupted) {
             text += &format!("the cause may have changed: {doubt}\n");
+        }
+        if let Some(doubt) = &self.test_doubt {
+            text += &format!("{doubt}\n");
         }
         if self.has_literal_merges {
             text += "the test puts values that the clients had already merged, so no other `merge` can make it pass\n";

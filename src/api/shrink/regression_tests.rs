@@ -146,6 +146,11 @@ pub(super) fn apply_changes(target: &mut Json, [before, after]: [&Json; 2], kept
 }
 
 impl RegressionTest {
+    /// Returns the test as the text of a file beside the one that it extends.
+    pub(super) fn text(&self) -> String {
+        self.file.to_string()
+    }
+
     /// Returns the test as the text of a file in `directory`.
     pub(crate) fn text_in(&self, directory: &Path) -> String {
         let folder = relative_path(directory, self.base.parent().unwrap_or(Path::new("")));

@@ -20,6 +20,7 @@ mod story_details;
 mod story_reads;
 mod story_relations;
 mod summary;
+mod symptoms;
 mod weaknesses;
 mod wipes;
 

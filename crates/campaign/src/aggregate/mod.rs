@@ -23,7 +23,7 @@ use dynamo_sim_data::{Numbers, RunColumns, add_metrics, metric_values};
 pub use groups::GroupCounts;
 pub use record::{Record, Row, headline, stored_window_metrics};
 pub use slice::{MetricSlice, SettingSlice};
-pub use subsets::{OperationSubset, stored_client_subsets};
+pub use subsets::{OperationSubset, has_regions, stored_client_subsets};
 
 use super::runs::bound_metrics::percentile_with_failures;
 use super::runs::facts::{Fact, FactValue, RunFacts};

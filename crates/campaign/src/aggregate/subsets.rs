@@ -19,7 +19,7 @@ pub struct OperationSubset {
 }
 
 /// Returns whether a sweep stores per-region metrics for this configuration.
-pub(crate) fn has_regions(config: &RunConfig) -> bool {
+pub fn has_regions(config: &RunConfig) -> bool {
     (2..=MAX_STORED_REGIONS).contains(&config.region_names.len())
 }
 

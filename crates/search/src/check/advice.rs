@@ -1,4 +1,5 @@
-//! Applies the one rule for all advice: a change is a fix only if, on the same seeds, fewer runs show the problem.
+//! Applies the rules for all advice. A change helps only if, on the same seeds, fewer runs show the problem. It is a
+//! complete fix only if the check's failing seeds pass too. Its price is whatever a comparison calls worse.
 //!
 //! The searches that propose a change look only at the worst seeds or at one script. There, a change can remove one
 //! violation and still cause more of them elsewhere.
@@ -6,30 +7,45 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
-use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind};
-use dynamo_sim_core::check::{Guarantee, Property};
+use dynamo_sim_campaign::aggregate::Record;
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt};
+use dynamo_sim_campaign::statistics::MIN_SEEDS;
+use dynamo_sim_core::check::{Property, PropertyResult, Subject};
 use dynamo_sim_scenario::Setting;
 use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::axis_labels;
+use dynamo_sim_trace::explain::Symptom;
 
-use super::experiments::{RunTrials, Trial, TrialResult, Variation};
-use super::{Check, Failure, Overrides, Seeds};
+use super::experiments::{Kept, RunTrials, Trial, TrialResult, Variation};
+use super::harms::counts_with_lost_disk;
+use super::limits::exceeds_limit;
+use super::{Check, Overrides, Seeds, Violation};
 
 /// The maximum number of seeds on which a change is judged.
 const JUDGED_SEEDS: u64 = 20;
 
+/// The maximum number of failing seeds that a complete fix must make pass.
+const RECHECKED_SEEDS: usize = 100;
+
 /// The number of seeds that run in parallel, before a change that can no longer help is given up.
 const BATCH_SIZE: usize = 5;
 
-/// A harm has grown if its total rises by a quarter, and by at least this many events.
-const MIN_GROWTH: u64 = 16;
-
 /// Something that a run can show, and that a fix should make rarer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Problem {
     Violation(Property),
+    /// More of a harm than the expectation with this index allows.
+    Excess(usize),
     Harm(CheckHarmKind),
+}
+
+/// What a change must achieve.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Demand {
+    CompleteFix,
+    FewerRuns,
 }
 
 /// The number of runs that show a problem, without and with a change.
@@ -45,26 +61,94 @@ pub struct Effect {
     pub seeds: RangeInclusive<u64>,
     /// The runs with the problem that the fix is for.
     pub affected: AffectedRuns,
-    /// The problems that more runs show with the fix.
-    pub worsened: Vec<(Problem, AffectedRuns)>,
-    /// The other harms that grow within their runs, with their totals without and with the fix.
-    pub grown: Vec<(CheckHarmKind, [u64; 2])>,
-    /// The client-visible properties that are no longer guaranteed, or that can no longer hold.
-    pub lost_guarantees: Vec<Property>,
+    /// The number of failing seeds outside `seeds` that are known to pass with the fix.
+    pub other_passing: u64,
+    /// A failing seed outside `seeds` that fails with the fix too.
+    pub still_failing: Option<u64>,
+    pub price: Vec<Cost>,
 }
+
+impl Effect {
+    pub const fn is_complete(&self) -> bool {
+        self.affected.after == 0 && self.still_failing.is_none()
+    }
+}
+
+/// Something that a fix makes worse.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Cost {
+    /// The name, unit and values of its row in a comparison.
+    pub measure: String,
+    pub unit: String,
+    pub values: [Option<f64>; 2],
+    /// The measure and its values in words.
+    pub text: String,
+    /// The harm, if the row counts it for all clients.
+    pub harm: Option<HarmCost>,
+    pub lost_guarantee: Option<Property>,
+}
+
+// A comparison has no NaN values.
+impl Eq for Cost {}
+
+/// The amount of a harm without and with a fix.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct HarmCost {
+    pub kind: CheckHarmKind,
+    pub runs: AffectedRuns,
+    pub totals: [u64; 2],
+}
+
+/// Returns what is worse on the second side. Each has its scenario and its runs.
+pub type Compare = fn([(&Spec, Vec<&Record>); 2]) -> Vec<Cost>;
 
 /// Judges changes by repeating the seeds of a check.
 pub struct Judge<'a> {
     check: &'a Check<'a>,
     seeds: &'a Seeds,
     run: &'a RunTrials<'a>,
+    compare: Compare,
+    /// By setting: the violated properties and limits, each with its failing seeds.
+    failing: BTreeMap<u32, BTreeMap<Problem, BTreeSet<u64>>>,
     /// One change often fixes several problems.
-    results: RefCell<BTreeMap<Trial, Option<TrialResult>>>,
+    results: RefCell<BTreeMap<Trial, Option<Rc<TrialResult>>>>,
+}
+
+impl Check<'_> {
+    /// Returns `None` unless the violation is of a property, or is too much of a harm.
+    pub fn problem(&self, violation: &Violation) -> Option<Problem> {
+        match Property::from_name(&violation.what) {
+            Some(property) => Some(Problem::Violation(property)),
+            None if violation.is_excess => self.campaign.expectations.iter().enumerate().find_map(|(index, limit)| {
+                let has_name = (0..limit.settings.len()).any(|position| limit.text(position) == violation.what);
+                has_name.then_some(Problem::Excess(index))
+            }),
+            None => None,
+        }
+    }
+
+    /// Returns the events that a violated property or limit counts.
+    pub fn symptom(&self, problem: Problem) -> Option<Symptom> {
+        match problem {
+            Problem::Violation(property) => Some(Symptom::of_property(property)),
+            Problem::Excess(index) => match &self.campaign.expectations[index].subject {
+                Subject::Metric { query, .. } => Symptom::of_query(query),
+                Subject::Property { .. } => None,
+            },
+            Problem::Harm(_) => None,
+        }
+    }
 }
 
 impl<'a> Judge<'a> {
-    pub fn new(check: &'a Check<'a>, seeds: &'a Seeds, run: &'a RunTrials<'a>) -> Judge<'a> {
-        Judge { check, seeds, run, results: RefCell::default() }
+    pub fn new(check: &'a Check<'a>, seeds: &'a Seeds, run: &'a RunTrials<'a>, compare: Compare) -> Judge<'a> {
+        let mut failing: BTreeMap<u32, BTreeMap<Problem, BTreeSet<u64>>> = BTreeMap::new();
+        for failure in &seeds.failures {
+            for problem in failure.violations.iter().filter_map(|violation| check.problem(violation)) {
+                failing.entry(failure.setting_number).or_default().entry(problem).or_default().insert(failure.seed);
+            }
+        }
+        Judge { check, seeds, run, compare, failing, results: RefCell::default() }
     }
 
     /// Returns the number of runs so far.
@@ -72,129 +156,159 @@ impl<'a> Judge<'a> {
         self.results.borrow().len() as u64
     }
 
-    /// Returns the effect of `overrides` on the setting with this number, or `None` if they do not fix `problem`.
-    pub fn assess(&self, problem: Problem, setting: u32, overrides: &Overrides) -> Option<Effect> {
+    /// Returns the effect of `overrides` on the setting with this number, or `None` if they do not meet `demand`. The
+    /// effect has no price yet.
+    pub fn assess(&self, problem: Problem, setting: u32, overrides: &Overrides, demand: Demand) -> Option<Effect> {
         let setting = self.check.campaign.loaded.settings.get(setting as usize)?;
-        let seeds = self.seeds_to_judge(problem, setting)?;
-        let count_before = |problem| self.affected_seeds(problem, setting).range(seeds.clone()).count() as u64;
-        let before = count_before(problem);
+        let affected = self.affected_seeds(problem, setting.number);
+        let seeds = self.seeds_to_judge(*affected.first()?)?;
+        let before = affected.range(seeds.clone()).count() as u64;
+        let limit = if demand == Demand::CompleteFix { 1 } else { before };
 
-        let mut properties = self.asserted_properties();
-        if let Problem::Violation(property) = problem {
-            properties.insert(property);
-        }
-        let trial = |seed| Trial {
-            seed,
-            setting: axis_labels(&setting.values),
-            variation: Variation::Set(overrides.clone()),
-            properties: properties.clone(),
-        };
         // A change that does not help is given up soonest on the affected seeds.
-        let affected = self.affected_seeds(problem, setting);
-        let mut trials = Vec::from_iter(seeds.clone().map(trial));
+        let mut trials = Vec::from_iter(seeds.clone().map(|seed| self.trial(seed, setting, overrides, Kept::Record)));
         trials.sort_by_key(|trial| !affected.contains(&trial.seed));
-        let mut results = Vec::new();
+        let mut after = 0;
         for batch in trials.chunks(BATCH_SIZE) {
-            results.extend(self.measure(batch)?);
-            if count_runs(problem, &results) >= before {
+            after += self.seeds_showing(problem, setting.number, batch)?.len() as u64;
+            if after >= limit {
                 return None;
             }
         }
 
-        let compare = |problem| AffectedRuns { before: count_before(problem), after: count_runs(problem, &results) };
-        let violations = properties.iter().copied().map(Problem::Violation);
-        let problems = violations.chain(CheckHarmKind::ALL.map(Problem::Harm));
-        let worsened = problems.map(|other| (other, compare(other))).filter(|(_, runs)| runs.after > runs.before);
-        let worsened: Vec<_> = worsened.collect();
-        // A count of runs cannot rise if every run already has the harm.
-        let mut grown = Vec::new();
-        for kind in CheckHarmKind::ALL {
-            let runs = self.seeds.survey.iter().flat_map(|survey| survey.harmed_runs(setting.number));
-            let before: u64 =
-                runs.filter(|run| seeds.contains(&run.seed)).map(|run| run.amounts.get(kind).events).sum();
-            let after: u64 = results.iter().map(|result| result.amounts.get(kind).events).sum();
-            let is_named = worsened.iter().any(|(problem, _)| *problem == Problem::Harm(kind));
-            if !is_named && after >= before + (before / 4).max(MIN_GROWTH) {
-                grown.push((kind, [before, after]));
-            }
+        let affected = AffectedRuns { before, after };
+        let mut effect = Effect { seeds, affected, other_passing: 0, still_failing: None, price: Vec::new() };
+        if after == 0 {
+            self.recheck(problem, setting, overrides, &mut effect)?;
         }
-        let original = self.check.spec(*seeds.start(), setting.number, &[])?;
-        let changed = self.check.spec(*seeds.start(), setting.number, overrides)?;
-        Some(Effect {
-            seeds: seeds.clone(),
-            affected: compare(problem),
-            worsened,
-            grown,
-            lost_guarantees: lost_guarantees(&original, &changed),
-        })
+        (effect.is_complete() || demand == Demand::FewerRuns).then_some(effect)
     }
 
-    /// Returns the first seeds of the check or, if none of them shows `problem`, those up to the first that does.
+    /// Repeats the other seeds that `problem` has made fail, until one fails again.
+    fn recheck(&self, problem: Problem, setting: &Setting, overrides: &Overrides, effect: &mut Effect) -> Option<()> {
+        let is_meant = |violated: Problem| match problem {
+            Problem::Harm(kind) => {
+                let harm = self.check.symptom(violated).and_then(|symptom| symptom.harm());
+                harm.is_some_and(|harm| kind.is_subsumed_by(harm))
+            }
+            Problem::Violation(_) | Problem::Excess(_) => violated == problem,
+        };
+        let mut passing = BTreeSet::new();
+        for (&violated, seeds) in self.failing_in(setting.number).filter(|(violated, _)| is_meant(**violated)) {
+            let trials = Vec::from_iter(seeds.iter().take(RECHECKED_SEEDS).map(|&seed| {
+                let kept = if effect.seeds.contains(&seed) { Kept::Record } else { Kept::Verdicts };
+                self.trial(seed, setting, overrides, kept)
+            }));
+            for batch in trials.chunks(BATCH_SIZE) {
+                effect.still_failing = self.seeds_showing(violated, setting.number, batch)?.first().copied();
+                if effect.still_failing.is_some() {
+                    return Some(());
+                }
+            }
+            passing.extend(trials.iter().map(|trial| trial.seed).filter(|seed| !effect.seeds.contains(seed)));
+        }
+        effect.other_passing = passing.len() as u64;
+        Some(())
+    }
+
+    /// Adds the price to the effect of `overrides`. Returns `None` if it cannot be measured.
+    pub fn with_price(&self, effect: Effect, setting: u32, overrides: &Overrides) -> Option<Effect> {
+        let (first, last) = effect.seeds.clone().into_inner();
+        // A comparison of fewer seeds decides nothing.
+        let seeds = first..=last.max(first.saturating_add(MIN_SEEDS as u64 - 1));
+        let chosen = self.check.campaign.loaded.settings.get(setting as usize)?;
+        let side = |overrides: &Overrides| {
+            let trials = Vec::from_iter(seeds.clone().map(|seed| self.trial(seed, chosen, overrides, Kept::Record)));
+            Some((self.check.spec(first, setting, overrides)?, self.measure(&trials)?))
+        };
+        let sides = [side(&Overrides::new())?, side(overrides)?];
+        let records = sides.each_ref().map(|(spec, runs)| (spec, runs.iter().flat_map(|run| &run.record).collect()));
+        Some(Effect { price: (self.compare)(records), ..effect })
+    }
+
+    fn trial(&self, seed: u64, setting: &Setting, overrides: &Overrides, kept: Kept) -> Trial {
+        let mut trial = Trial::new(seed, axis_labels(&setting.values), Variation::Set(overrides.clone()), kept);
+        for (problem, _) in self.failing_in(setting.number) {
+            match *problem {
+                Problem::Violation(property) => _ = trial.properties.insert(property),
+                Problem::Excess(index) => {
+                    if let Subject::Metric { query, .. } = &self.check.campaign.expectations[index].subject {
+                        trial.queries.insert(query.clone());
+                    }
+                }
+                Problem::Harm(_) => {}
+            }
+        }
+        trial
+    }
+
+    fn failing_in(&self, setting: u32) -> impl Iterator<Item = (&Problem, &BTreeSet<u64>)> {
+        self.failing.get(&setting).into_iter().flatten()
+    }
+
+    /// Returns the first seeds of the check or, if none of them shows the problem, those up to the first that does.
     /// Choosing only affected seeds would favour any change that merely shifts the timing.
-    fn seeds_to_judge(&self, problem: Problem, setting: &Setting) -> Option<RangeInclusive<u64>> {
-        let first_affected = *self.affected_seeds(problem, setting).first()?;
+    fn seeds_to_judge(&self, first_affected: u64) -> Option<RangeInclusive<u64>> {
         let first = self.seeds.first_seed?.max(first_affected.saturating_sub(JUDGED_SEEDS - 1));
         Some(first..=self.seeds.last_seed.min(first.saturating_add(JUDGED_SEEDS - 1)))
     }
 
     /// Returns the seeds whose runs showed `problem` in the check.
-    fn affected_seeds(&self, problem: Problem, setting: &Setting) -> BTreeSet<u64> {
+    fn affected_seeds(&self, problem: Problem, setting: u32) -> BTreeSet<u64> {
         match problem {
-            Problem::Violation(property) => {
-                let failures = self.seeds.failures.iter().filter(|failure| failure.setting_number == setting.number);
-                failures.filter(|failure| violates(failure, property)).map(|failure| failure.seed).collect()
-            }
             Problem::Harm(kind) => {
-                let runs = self.seeds.survey.iter().flat_map(|survey| survey.harmed_runs(setting.number));
+                let runs = self.seeds.survey.iter().flat_map(|survey| survey.harmed_runs(setting));
                 runs.filter(|run| run.amounts.get(kind).events > 0).map(|run| run.seed).collect()
+            }
+            Problem::Violation(_) | Problem::Excess(_) => {
+                self.failing.get(&setting).and_then(|failing| failing.get(&problem)).cloned().unwrap_or_default()
             }
         }
     }
 
-    fn asserted_properties(&self) -> BTreeSet<Property> {
-        let is_asserted = |property: &Property| self.seeds.rows.get(property).is_some_and(|row| row.asserted > 0);
-        CLIENT_VISIBLE.into_iter().filter(is_asserted).collect()
+    /// Returns the seeds of the trials that show `problem`.
+    fn seeds_showing(&self, problem: Problem, setting: u32, trials: &[Trial]) -> Option<Vec<u64>> {
+        let results = trials.iter().map(|trial| trial.seed).zip(self.measure(trials)?);
+        Some(results.filter(|(seed, run)| self.shows(problem, setting, *seed, run)).map(|(seed, _)| seed).collect())
+    }
+
+    fn shows(&self, problem: Problem, setting: u32, seed: u64, run: &TrialResult) -> bool {
+        let swarm = &self.check.swarm;
+        let counts_for_all = !swarm.loses_disk(seed);
+        // A failing seed that ends without a verdict has not passed.
+        let has_failed = || self.failing_in(setting).any(|(other, seeds)| *other == problem && seeds.contains(&seed));
+        match problem {
+            Problem::Harm(kind) => run.amounts.get(kind).events > 0 && (counts_for_all || counts_with_lost_disk(kind)),
+            Problem::Violation(property) => match run.findings.get(&property) {
+                Some(PropertyResult::Held) => false,
+                Some(PropertyResult::Violated { .. }) => {
+                    counts_for_all || property == Property::NoLostAcknowledgedWrites
+                }
+                Some(PropertyResult::NotJudged(_)) | None => has_failed(),
+            },
+            Problem::Excess(index) => {
+                let limit = &self.check.campaign.expectations[index];
+                let Subject::Metric { query, .. } = &limit.subject else { return false };
+                match run.values.get(query).and_then(|value| value.number()) {
+                    Some(value) => {
+                        exceeds_limit(limit, setting, value)
+                            && (counts_for_all || swarm.lost_disk_expectations().contains(&index))
+                    }
+                    None => has_failed(),
+                }
+            }
+        }
     }
 
     /// Runs the trials that are not cached. Returns `None` if any of them is invalid or fails.
-    fn measure(&self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
+    fn measure(&self, trials: &[Trial]) -> Option<Vec<Rc<TrialResult>>> {
         let mut results = self.results.borrow_mut();
         let new = Vec::from_iter(trials.iter().filter(|trial| !results.contains_key(trial)).cloned());
-        let done = results.len() as u64;
-        let measured = (self.run)(&new, done, (done + 1).next_multiple_of(JUDGED_SEEDS));
-        results.extend(new.into_iter().zip(measured));
+        if !new.is_empty() {
+            let done = results.len() as u64;
+            let measured = (self.run)(&new, done, (done + 1).next_multiple_of(JUDGED_SEEDS));
+            results.extend(new.into_iter().zip(measured.into_iter().map(|result| result.map(Rc::new))));
+        }
         trials.iter().map(|trial| results[trial].clone()).collect()
-    }
-}
-
-fn violates(failure: &Failure, property: Property) -> bool {
-    failure.sightings.contains_key(&property)
-        || failure.violations.iter().any(|violation| violation.what == property.name())
-}
-
-fn count_runs(problem: Problem, results: &[TrialResult]) -> u64 {
-    let shows_problem = |result: &&TrialResult| match problem {
-        Problem::Violation(property) => result.violated.contains(&property),
-        Problem::Harm(kind) => result.amounts.get(kind).events > 0,
-    };
-    results.iter().filter(shows_problem).count() as u64
-}
-
-/// Compares the guarantees without faults too, since a scenario's faults may already void a guarantee that its
-/// configuration gives.
-fn lost_guarantees(original: &Spec, changed: &Spec) -> Vec<Property> {
-    let healthy = [original.without_faults(), changed.without_faults()];
-    let pairs = [[original, changed], healthy.each_ref()].map(|pair| pair.map(Spec::guarantees));
-    let is_lost = |property: &Property| {
-        pairs.iter().any(|[before, after]| strength(after(*property)) < strength(before(*property)))
-    };
-    CLIENT_VISIBLE.into_iter().filter(is_lost).collect()
-}
-
-const fn strength(guarantee: Guarantee) -> u8 {
-    match guarantee {
-        Guarantee::CannotHold(_) => 0,
-        Guarantee::NotGuaranteed(_) => 1,
-        Guarantee::Guaranteed => 2,
     }
 }

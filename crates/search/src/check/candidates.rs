@@ -12,6 +12,8 @@ use dynamo_sim_scenario::analysis::{QuorumOverride, ReplicationFactors};
 use dynamo_sim_scenario::spec::{ClientGroup, Data, Mechanism, Spec, Versioning};
 use dynamo_sim_scenario::{Decode, NameTable, Store};
 
+use super::narrow_fixes::{Aim, level_changes, strict_groups};
+
 /// Pairs of a scenario path and a value, as `--set` takes them.
 pub type Overrides = Vec<(String, String)>;
 
@@ -21,30 +23,37 @@ pub(crate) struct CandidateCause {
     pub description: String,
     /// The overrides that remove this cause.
     pub overrides: Overrides,
+    /// Smaller changes that may be enough, the narrowest first.
+    pub narrower: Vec<Overrides>,
 }
 
 impl CandidateCause {
+    pub(crate) fn new(description: &str, overrides: Overrides) -> CandidateCause {
+        CandidateCause { description: description.into(), overrides, narrower: Vec::new() }
+    }
+
     /// Combines several candidates into one that removes all their causes.
     pub(crate) fn combine<'a>(candidates: impl IntoIterator<Item = &'a CandidateCause>) -> CandidateCause {
         let (descriptions, overrides): (Vec<&str>, Vec<Overrides>) = candidates
             .into_iter()
             .map(|candidate| (candidate.description.as_str(), candidate.overrides.clone()))
             .unzip();
-        CandidateCause { description: descriptions.join("; and "), overrides: overrides.concat() }
+        CandidateCause::new(&descriptions.join("; and "), overrides.concat())
     }
 }
 
-/// Returns the configuration weaknesses that can lead to a harm. `is_reached` says whether any run reached a coverage
-/// point.
+/// Returns the configuration weaknesses that can lead to a harm. `affected` are the groups whose requests are
+/// involved, the likeliest first. `is_reached` says whether any run reached a coverage point.
 pub(crate) fn configuration_weaknesses(
     kind: CheckHarmKind,
     spec: &Spec,
+    affected: &[&ClientGroup],
     is_reached: &dyn Fn(CoveragePoint) -> bool,
 ) -> Vec<CandidateCause> {
     let cluster = &spec.cluster;
     let affects_reads = matches!(kind, StaleReads | OwnWritesMissed | ReturningDeletes);
     let affects_writes =
-        affects_reads || matches!(kind, LostWrites | UnreachableWrites | ShadowedWrites | MaskedWrites);
+        affects_reads || matches!(kind, LostWrites | UnreachableWrites | ShadowedWrites | MaskedWrites | LostItems);
     let is_stalled = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
     let is_failure = kind == FailedOperations;
     let versioning_cause = match cluster.versioning {
@@ -54,21 +63,33 @@ pub(crate) fn configuration_weaknesses(
         Versioning::NewestSibling => "nodes keep only the newer of two concurrent writes",
         _ => "vector clocks can mistake a concurrent write for an older one",
     };
-    let changes = [
+    let plain = |(applies, description, overrides): (bool, &str, Overrides)| {
+        (applies && !overrides.is_empty()).then(|| CandidateCause::new(description, overrides))
+    };
+    let before_levels = [
         (affects_writes, "writes within one tick of the clock get the same timestamp", finer_timestamps(spec)),
         (affects_writes, "a retried write takes effect a second time", no_retries(spec)),
         (!is_failure, "nodes join without receiving existing data", joins_with_data(spec)),
-        (
-            affects_writes,
-            "reads or writes wait for less than a majority of all replicas",
-            quorum_levels(spec, |responses, n| 2 * responses <= n),
-        ),
-        (
-            is_failure,
-            "reads or writes wait for more replicas than a majority requires",
-            quorum_levels(spec, |responses, n| responses > n / 2 + 1),
-        ),
-        (affects_writes, "the quorum is sloppy, so stand-ins respond in place of owners", strict_quorums(spec)),
+    ];
+    let mut levels = Vec::new();
+    if affects_writes {
+        let aim = if affects_reads { Aim::FreshReads } else { Aim::DurableWrites };
+        let minority = quorum_levels(spec, |responses, n| 2 * responses <= n);
+        let description = "reads or writes wait for less than a majority of all replicas";
+        levels.extend(with_narrower(description, minority, level_changes(spec, affected, aim)));
+        let description = "the quorum is sloppy, so stand-ins respond in place of owners";
+        levels.extend(with_narrower(description, strict_quorums(spec), strict_groups(spec, affected)));
+    } else if is_failure {
+        let mut narrower = level_changes(spec, affected, Aim::FewerFailures);
+        let beyond_majority = quorum_levels(spec, |responses, n| responses > n / 2 + 1);
+        levels.extend(if beyond_majority.is_empty() {
+            let widest = narrower.pop().unwrap_or_default();
+            with_narrower("reads or writes wait for replicas in other regions", widest, narrower)
+        } else {
+            with_narrower("reads or writes wait for more replicas than a majority requires", beyond_majority, narrower)
+        });
+    }
+    let after_levels = [
         (kind == ReturningDeletes, "clients merge sets by union, which restores removed items", or_set_merges(spec)),
         (matches!(kind, LostItems | ReturningDeletes), "clients keep only one sibling", lossless_merges(spec)),
         (affects_writes || kind == Divergence, "tombstones are discarded", permanent_tombstones(spec, is_reached)),
@@ -89,8 +110,17 @@ pub(crate) fn configuration_weaknesses(
         (is_failure, "requests queue for storage or CPU", unlimited_capacity(spec)),
         (spec.network.loss.0 > 0.0, "the network drops messages", single_override("network.loss", "0")),
     ];
-    let possible = changes.into_iter().filter(|(applies, _, overrides)| *applies && !overrides.is_empty());
-    possible.map(|(_, description, overrides)| CandidateCause { description: description.into(), overrides }).collect()
+    before_levels
+        .into_iter()
+        .filter_map(plain)
+        .chain(levels)
+        .chain(after_levels.into_iter().filter_map(plain))
+        .collect()
+}
+
+fn with_narrower(description: &str, overrides: Overrides, mut narrower: Vec<Overrides>) -> Option<CandidateCause> {
+    narrower.retain(|change| *change != overrides);
+    (!overrides.is_empty()).then(|| CandidateCause { narrower, ..CandidateCause::new(description, overrides) })
 }
 
 /// Returns the hypothesis that timeouts are too short. It is tested only if operations fail without any fault.
@@ -99,14 +129,14 @@ pub(super) fn short_timeouts(spec: &Spec) -> CandidateCause {
     let client_timeouts =
         spec.clients.iter().flat_map(|group| single_override(&format!("clients.{}.timeout", group.name), "1min"));
     let overrides = client_timeouts.chain(single_override("cluster.coordination.timeout", "1min")).collect();
-    CandidateCause { description: "healthy nodes take longer to respond than the timeout allows".into(), overrides }
+    CandidateCause::new("healthy nodes take longer to respond than the timeout allows", overrides)
 }
 
 /// Returns the hypothesis that a read returns a value before a quorum has it.
 pub(crate) fn late_read_repair(spec: &Spec) -> Option<CandidateCause> {
     let is_blocking = spec.cluster.read_repair.as_on()?.mode == RepairMode::Blocking;
     let overrides = single_override("cluster.read_repair.mode", "blocking");
-    (!is_blocking).then(|| CandidateCause { description: "reads do not wait for read repair".into(), overrides })
+    (!is_blocking).then(|| CandidateCause::new("reads do not wait for read repair", overrides))
 }
 
 fn single_override(path: &str, value: &str) -> Overrides {
@@ -167,6 +197,11 @@ pub(crate) fn no_retries(spec: &Spec) -> Overrides {
     let retries_timeouts = |group: &&ClientGroup| group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout);
     let groups = spec.clients.iter().filter(|group| group.writes()).filter(retries_timeouts);
     groups.flat_map(|group| single_override(&format!("clients.{}.retries", group.name), "0")).collect()
+}
+
+pub(crate) fn whole_clocks(spec: &Spec) -> Overrides {
+    let has_vector_clocks = matches!(spec.cluster.versioning, Versioning::VectorClock(_));
+    override_if(has_vector_clocks, "cluster.versioning.vector_clock.max_entries", "unlimited")
 }
 
 pub(crate) fn joins_with_data(spec: &Spec) -> Overrides {

@@ -11,7 +11,6 @@ pub(super) enum Cause {
     Loss(LossCause),
     Failure(FailureReason),
     LossyMerge,
-    LostWrite,
     HoldersDown,
     SiblingUnion,
     Shadowed,
@@ -51,7 +50,6 @@ impl Cause {
                 "merging siblings by union restores an item that one sibling removed, as in Dynamo's shopping cart"
             }
             Cause::LossyMerge => "the clients' merge discards items that are present in only some siblings",
-            Cause::LostWrite => "the writes that added these items were lost",
             Cause::Shadowed => "an earlier write had a higher timestamp, so it won under last-write-wins",
             Cause::HoldersDown => "the nodes that store these writes are down at the end of the run",
         })

@@ -8,17 +8,19 @@ use crate::check::harms::CheckHarmExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_sim_campaign::aggregate::Record;
 use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::runs::Checks;
-use dynamo_sim_core::check::{Property, PropertyResult};
+use dynamo_sim_core::check::{Property, PropertyResult, Query};
 use dynamo_sim_core::cluster::{Action, Fault, RunConfig, WindowSpan};
 use dynamo_sim_core::kernel::Dist;
+use dynamo_sim_core::measure::MetricValue;
 use dynamo_sim_scenario::build::run_config;
 use dynamo_sim_scenario::generate::FaultKind;
 use dynamo_sim_scenario::sweep::{axis_labels, describe};
 use dynamo_sim_scenario::{Loaded, Setting};
 
-use super::advice::{Judge, Problem};
+use super::advice::{Demand, Judge, Problem};
 use super::candidates::{self, CandidateCause, Overrides};
 use super::faults::is_fault;
 use super::harm_amounts::{HarmAmount, HarmAmounts};
@@ -52,13 +54,38 @@ pub struct Trial {
     pub(super) variation: Variation,
     /// The properties to check.
     pub(super) properties: BTreeSet<Property>,
+    /// The metrics to measure, besides the harms.
+    pub(super) queries: BTreeSet<Query>,
+    kept: Kept,
 }
 
-/// The harms of a trial, and the checked properties that it violated.
+/// What a trial keeps of its run. Each variant includes the earlier ones, and takes longer.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Kept {
+    Verdicts,
+    Harms,
+    /// All that a sweep would store.
+    Record,
+}
+
+impl Trial {
+    pub(super) const fn new(seed: u64, setting: Vec<String>, variation: Variation, kept: Kept) -> Trial {
+        Trial { seed, setting, variation, properties: BTreeSet::new(), queries: BTreeSet::new(), kept }
+    }
+
+    /// Returns whether the run must keep all its measurements.
+    pub fn needs_measurements(&self) -> bool {
+        self.kept > Kept::Verdicts
+    }
+}
+
+/// What a trial has found.
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     pub(super) amounts: HarmAmounts,
-    pub(super) violated: Vec<Property>,
+    pub(super) findings: BTreeMap<Property, PropertyResult>,
+    pub(super) values: BTreeMap<Query, MetricValue>,
+    pub(super) record: Option<Record>,
 }
 
 /// The scenarios with the changes of some trials, by setting and change; `None` for an invalid one.
@@ -134,24 +161,29 @@ impl Check<'_> {
         let spec = self.swarm.resample(&setting.spec, trial.seed);
         let mut config = run_config(&spec, trial.seed, &loaded.files).ok()?.config;
         config.precomputed = Arc::clone(&self.campaign.precomputed);
-        // Drop the windows before, during and after faults. Harms are counted over the whole run, and these windows
-        // would record every operation a second time.
-        config
-            .windows
-            .retain(|window| !matches!(window.span, WindowSpan::Before | WindowSpan::During | WindowSpan::After));
+        config.region_totals = dynamo_sim_campaign::aggregate::has_regions(&config);
+        if trial.kept == Kept::Harms {
+            // Harms are counted over the whole run, and these windows would record every operation a second time.
+            config
+                .windows
+                .retain(|window| !matches!(window.span, WindowSpan::Before | WindowSpan::During | WindowSpan::After));
+        }
         match trial.variation {
             Variation::Set(_) => {}
             Variation::NoFaults => disable_faults(&mut config, None),
             Variation::Without(kind) => disable_faults(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
-        let checks = Checks { properties: trial.properties.clone(), omits_notices: true, ..Checks::default() };
+        let (properties, queries) = (trial.properties.clone(), trial.queries.clone());
+        let checks = Checks { properties, queries, omits_notices: true, ..Checks::default() };
         let run = simulate(&config, setting.number, &Arc::new(checks)).ok()?;
-        let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, PropertyResult::Violated { .. }));
-        Some(TrialResult {
-            amounts: HarmAmounts::from_run(&spec, &config, &run)?,
-            violated: violated.map(|(property, _)| *property).collect(),
-        })
+        let amounts = if trial.needs_measurements() {
+            HarmAmounts::from_run(&spec, &config, &run)?
+        } else {
+            HarmAmounts::default()
+        };
+        let record = (trial.kept == Kept::Record).then(|| Record::from_run(&config, &run));
+        Some(TrialResult { amounts, findings: run.findings, values: run.values, record })
     }
 
     /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
@@ -182,7 +214,8 @@ impl Check<'_> {
 
         let is_reached = |point| seeds.coverage.get(&point).is_some_and(|(runs, _)| *runs > 0);
         let weaknesses = |case: &HarmUnderTest<'_>| {
-            candidates::configuration_weaknesses(case.harm.kind, &case.setting.spec, &is_reached)
+            let groups = Vec::from_iter(&case.setting.spec.clients);
+            candidates::configuration_weaknesses(case.harm.kind, &case.setting.spec, &groups, &is_reached)
         };
         experiments.search(&mut cases, &|experiments, case| experiments.best_candidate(case, weaknesses(case)));
         experiments.search(&mut cases, &|experiments, case| experiments.smallest_combination(case, weaknesses(case)));
@@ -279,7 +312,7 @@ impl HarmUnderTest<'_> {
     }
 
     fn trial(&self, run: &HarmedRun, variation: Variation) -> Trial {
-        Trial { seed: run.seed, setting: axis_labels(&self.setting.values), variation, properties: BTreeSet::new() }
+        Trial::new(run.seed, axis_labels(&self.setting.values), variation, Kept::Harms)
     }
 
     /// Returns whether a run without faults has, on average, less than a quarter of the harm.
@@ -360,15 +393,8 @@ impl Experiments<'_, '_> {
             }
         }
         let is_only_with_faults = case.harm.fault_free.amount.events == 0;
-        Ok(match best {
-            Some(description) => Some(if max_remaining == 0 && is_only_with_faults {
-                format!("triggered by {description}")
-            } else {
-                format!("triggered mostly by {description}")
-            }),
-            None => (kinds.len() > 1 && is_only_with_faults)
-                .then(|| "triggered by faults, but no single kind dominates".into()),
-        })
+        let verb = if max_remaining == 0 && is_only_with_faults { "triggered by" } else { "triggered mostly by" };
+        Ok(best.map(|description| format!("{verb} {description}")))
     }
 
     /// Takes one search step for each harm whose cause is still unresolved.
@@ -384,14 +410,31 @@ impl Experiments<'_, '_> {
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
                     case.resolve(Ok(&candidate.description));
-                    let runs = case.runs.len() as u64;
-                    let before = case.baseline().events;
-                    let overrides = candidate.overrides;
-                    let effect = self.judge.assess(Problem::Harm(case.harm.kind), case.setting.number, &overrides);
-                    case.harm.fix = effect.map(|effect| Fix { overrides, runs, before, after, effect });
+                    case.harm.fix = self.judge_fix(case, candidate, after);
                 }
             }
         }
+    }
+
+    /// Returns the narrowest form of a candidate that leaves no more than `after` events and is a complete fix, or else
+    /// the candidate itself, if it helps.
+    fn judge_fix(&mut self, case: &HarmUnderTest<'_>, candidate: CandidateCause, after: u64) -> Option<Fix> {
+        let judge = self.judge;
+        let fix = |overrides: Overrides, after, demand| {
+            let effect = judge.assess(Problem::Harm(case.harm.kind), case.setting.number, &overrides, demand)?;
+            let effect = judge.with_price(effect, case.setting.number, &overrides)?;
+            Some(Fix { overrides, runs: case.runs.len() as u64, before: case.baseline().events, after, effect })
+        };
+        for overrides in candidate.narrower {
+            let narrower = CandidateCause::new("", overrides);
+            if let Ok(Some((narrower, remaining))) = self.best_candidate(case, vec![narrower])
+                && remaining <= after
+                && let Some(fix) = fix(narrower.overrides, remaining, Demand::CompleteFix)
+            {
+                return Some(fix);
+            }
+        }
+        fix(candidate.overrides, after, Demand::FewerRuns)
     }
 
     /// Returns whether the harm is frequent enough that a fall to `remaining` events would not be chance. This must be

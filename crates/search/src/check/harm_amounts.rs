@@ -101,7 +101,10 @@ impl MeasuredRun<'_> {
             LostItems => {
                 let of_writes =
                     self.measured.judged().map_or(0, |judged| judged.items_of_lost_writes) * self.measured.sample();
-                vec![(Cause::LossyMerge, events - of_writes), (Cause::LostWrite, of_writes)]
+                // Items are not counted by cause, so all get the commonest cause of a lost write.
+                let of_losses = self.causes(LostWrites, count(Metric::LostWrites)).most_common();
+                let cause = of_losses.map_or(Cause::Unrecorded, |(cause, _)| cause);
+                vec![(Cause::LossyMerge, events - of_writes), (cause, of_writes)]
             }
             ReturningDeletes
                 if self.spec.clients.iter().all(|client| client.data != Data::Set(MergeRule::SetNewest)) =>

@@ -134,6 +134,11 @@ pub(super) struct HarmTotals {
     pub unsettled_runs: u64,
 }
 
+/// Returns whether a harm is a loss, which alone counts in a run with an added lost disk.
+pub(super) fn counts_with_lost_disk(kind: CheckHarmKind) -> bool {
+    kind.declaration().is_permanent && kind != CheckHarmKind::ReturningDeletes
+}
+
 impl HarmTotals {
     /// Counts the harms of one run. A run with an added lost disk counts only for losses.
     pub(super) fn from_run(
@@ -147,8 +152,7 @@ impl HarmTotals {
         let has_faults = run.config.steps.iter().any(|step| is_fault(&step.action));
         let mut amounts = HarmAmounts::default();
         for kind in CheckHarmKind::ALL {
-            let is_loss = kind.declaration().is_permanent && kind != CheckHarmKind::ReturningDeletes;
-            if has_added_lost_disk && !is_loss {
+            if has_added_lost_disk && !counts_with_lost_disk(kind) {
                 continue;
             }
             let Some(amount) = run.amount(kind) else {

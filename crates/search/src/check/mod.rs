@@ -13,6 +13,8 @@ mod experiments;
 mod faults;
 mod harm_amounts;
 mod harms;
+mod limits;
+mod narrow_fixes;
 mod result;
 mod setting_verdicts;
 mod survey;
@@ -21,7 +23,7 @@ mod totals;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-pub use advice::{AffectedRuns, Effect, Judge, Problem};
+pub use advice::{AffectedRuns, Compare, Cost, Demand, Effect, HarmCost, Judge, Problem};
 pub use candidates::Overrides;
 use dynamo_sim_campaign::Campaign;
 use dynamo_sim_campaign::harms::ForbiddenHarm;

@@ -23,6 +23,7 @@ use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::describe;
 use serde::{Deserialize, Serialize};
 
+use super::limits::exceeds_limit;
 use super::survey::Survey;
 
 /// The reason given when liveness properties cannot be checked.
@@ -38,6 +39,8 @@ pub struct Violation {
     pub example: String,
     /// The number of occurrences, if known.
     pub violations: Option<u64>,
+    /// Whether a metric is worse than its limit. A limit can also demand that a harm occurs.
+    pub is_excess: bool,
 }
 
 impl Violation {
@@ -48,7 +51,8 @@ impl Violation {
             (Some(harm), Some(count)) => format!("{}, expected none", harm.format_count(count as u64)),
             _ => judgement.because.clone(),
         };
-        Violation { what: judgement.text.clone(), example, violations: None }
+        let is_excess = judgement.value.is_some_and(|value| exceeds_limit(expectation, judgement.setting, value));
+        Violation { what: judgement.text.clone(), example, violations: None, is_excess }
     }
 }
 
@@ -184,6 +188,7 @@ pub(super) fn evaluate_seed(
                         what: format!("step {}", step_name(config, step.step)),
                         example: broken.join("; "),
                         violations: None,
+                        is_excess: false,
                     });
                 }
             }
@@ -232,7 +237,7 @@ impl SeedResult {
             digest: 0,
             events: 0,
             lasted: Span::ZERO,
-            broken: vec![Violation { what: what.into(), example: error, violations: None }],
+            broken: vec![Violation { what: what.into(), example: error, violations: None, is_excess: false }],
             has_failed: true,
             is_audited: false,
             setting_number,
@@ -280,6 +285,7 @@ impl SeedResult {
                     what: property.name().into(),
                     example: example.clone(),
                     violations: Some(*violations),
+                    is_excess: false,
                 }),
                 PropertyResult::NotJudged(reason) if is_asserted => {
                     self.inconclusive.push((property.name().into(), reason.to_string()));

@@ -1,4 +1,4 @@
-//! Diagnoses the first violation of a property in a run.
+//! Diagnoses the first violation of a property, or of a limit on a harm, in a run.
 //!
 //! The run is explained, and then reduced to a script that still has the same violation (`replay`, `reduction`). The
 //! faults in that script join the explanation, a fix must cure it (`fixes`), and `shrink` starts from it. So the steps,
@@ -11,15 +11,16 @@ mod script_events;
 
 use std::sync::Arc;
 
-use dynamo_sim_campaign::runs::{Checks, simulate_observed, simulate_while};
+use dynamo_sim_campaign::runs::{Checks, RunResult, simulate_observed, simulate_while};
 use dynamo_sim_core::check::{Property, PropertyResult};
 use dynamo_sim_core::cluster::{Action, Fault, Observer, RunConfig, RunOutcome};
 use dynamo_sim_core::kernel::{KeyId, SimTime, Span};
 use dynamo_sim_core::measure::humanize::timestamp;
 use dynamo_sim_core::protocol::Coverage;
+use dynamo_sim_core::workload::GroupConfig;
 use dynamo_sim_scenario::source::Source;
 use dynamo_sim_scenario::spec::{Expectation, Must, Spec};
-use dynamo_sim_trace::explain::{Cause, Explanation, Mechanism, TimedClause, WriteTracker};
+use dynamo_sim_trace::explain::{Cause, Explanation, Mechanism, RequestLog, Symptom, TimedClause, WriteTracker};
 pub(crate) use fixes::Cure;
 use reduction::Reduction;
 pub(crate) use replay::Replay;
@@ -79,6 +80,33 @@ impl Diagnosis {
     }
 }
 
+impl Diagnosis {
+    /// Diagnoses a violation that no missing write or failed request explains. What is left as its cause are the
+    /// assumptions of the property that `spec` does not meet.
+    pub fn from_assumptions(
+        examiner: &Examiner<'_>,
+        (spec, violation): (&Spec, &FirstViolation),
+        cure: Option<(Cure, Effect)>,
+    ) -> Diagnosis {
+        let threats = spec.threats();
+        let property = examiner.symptom.property;
+        let unmet = property.into_iter().flat_map(Property::threats).filter(|threat| threats.has(*threat));
+        let unmet = Vec::from_iter(unmet.map(|threat| threat.reason()));
+        let (mechanism, text) = match unmet[..] {
+            [] => (Mechanism::UNKNOWN, "unknown".into()),
+            [only] => (Mechanism::UnmetAssumption, only.into()),
+            _ => (Mechanism::UNKNOWN, format!("unknown, but one of these: {}", unmet.join("; "))),
+        };
+        Diagnosis {
+            steps: sentences(&violation.concurrent_faults, None, violation.last_events.clone()),
+            has_all_faults: !violation.has_faults,
+            cause: Cause { mechanism, text, skews: Vec::new() },
+            cure,
+            mechanisms: vec![(mechanism, vec![spec.seed.0])],
+        }
+    }
+}
+
 /// The steps of a counterexample, and the cause of its violation if that is known.
 #[derive(Default)]
 pub struct Narration {
@@ -91,8 +119,8 @@ impl Narration {
     pub(crate) fn of_minimal_script(config: &RunConfig, property: Property, key: Option<KeyId>) -> Narration {
         let mut tracker = WriteTracker::new(config, key);
         let mut log = StepLog::default();
-        let run = simulate_observed(config, 0, &checks_for(property), false, vec![&mut log, &mut tracker]);
-        let explanation = tracker.explain(property, &run);
+        let run = simulate_observed(config, 0, &checks_for(Some(property)), false, vec![&mut log, &mut tracker]);
+        let explanation = tracker.explain_violation(property, &run);
 
         let told = explanation.as_ref().map(|explanation| &explanation.told);
         let others = [tracker.untold_events(told), log.untold_lost_messages(config, told)].concat();
@@ -112,9 +140,9 @@ fn sentences(faults: &[ScriptEvent], explanation: Option<&Explanation>, others: 
 }
 
 /// Returns the checks that an explanation of a violation of `property` needs.
-fn checks_for(property: Property) -> Arc<Checks> {
+fn checks_for(property: Option<Property>) -> Arc<Checks> {
     Arc::new(Checks {
-        properties: [property].into(),
+        properties: property.into_iter().collect(),
         counts_coverage: true,
         omits_notices: true,
         lists_incidents: true,
@@ -122,15 +150,19 @@ fn checks_for(property: Property) -> Arc<Checks> {
     })
 }
 
-/// The first violation of a property in a run.
+/// The first event of a symptom in a run.
 #[derive(Clone, Debug)]
 pub struct FirstViolation {
-    /// The number of all violations of the property.
+    /// The number of all its events.
     pub count: u64,
     pub key: Option<KeyId>,
     /// `None` if the violation was found in the final state.
     pub at: Option<SimTime>,
     pub explanation: Option<Explanation>,
+    /// Without an explanation: the last write of the key, and what the checker has found.
+    last_events: Vec<TimedClause>,
+    /// The client groups whose requests are told, that of the last request first.
+    groups: Vec<String>,
     /// The faults that were active in the periods that the explanation tells, and earlier administrative steps.
     concurrent_faults: Vec<ScriptEvent>,
     /// The clock skews that are part of the cause.
@@ -140,11 +172,11 @@ pub struct FirstViolation {
     coverage: Option<Coverage>,
 }
 
-/// Examines runs for violations of one property.
+/// Examines runs for one symptom.
 #[derive(Clone, Copy)]
 pub struct Examiner<'a> {
     pub files: &'a dyn Source,
-    pub property: Property,
+    pub symptom: &'a Symptom,
     pub is_stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
@@ -152,30 +184,42 @@ impl Examiner<'_> {
     /// Returns the first violation in a run; `None` if there is none or the run is cancelled. A right guess at its
     /// `key` saves a run.
     pub fn examine(&self, config: &RunConfig, key: Option<KeyId>) -> Option<FirstViolation> {
-        let checks = checks_for(self.property);
+        let checks = checks_for(self.symptom.property);
         let mut tracker = key.map(|key| WriteTracker::new(config, Some(key)));
+        if let Some(tracker) = tracker.as_mut().filter(|_| self.symptom.concerns_initial_values()) {
+            tracker.track_initial_value();
+        }
         let mut log = StepLog::default();
-        let mut observers: Vec<&mut dyn Observer> = vec![&mut log];
+        let mut requests = RequestLog::default();
+        let mut observers: Vec<&mut dyn Observer> = vec![&mut log, &mut requests];
         observers.extend(tracker.iter_mut().map(|tracker| tracker as &mut dyn Observer));
         let run = simulate_while(config, 0, &checks, false, observers, &mut |_| !(self.is_stopped)())?;
-        let PropertyResult::Violated { violations: count, .. } = *run.findings.get(&self.property)? else {
-            return None;
-        };
-        let site = run.end.violations.get(self.property.name())?;
-        let found_key = site.keys.first().copied();
-        if found_key.is_some() && found_key != key {
-            return self.examine(config, found_key);
+        let site = self.symptom.first_site(config, &run, &requests)?;
+        if site.key.is_some() && site.key != key {
+            return self.examine(config, site.key);
         }
-        let explanation = tracker.and_then(|tracker| tracker.explain(self.property, &run));
+        let tracker = tracker.filter(|_| site.key.is_some());
+        let explanation = tracker.as_ref().and_then(|tracker| tracker.explain(&site, &run));
+        let time = site.at.unwrap_or(run.end.ended_at);
         let mut events = log.events(config, &run.end);
         let has_faults = !events.is_empty();
-        events.retain(|event| explanation.as_ref().is_some_and(|explanation| is_concurrent(event, explanation)));
+        let mut last_events = Vec::new();
+        match &explanation {
+            Some(explanation) => events.retain(|event| is_concurrent(event, explanation)),
+            None => {
+                events.retain(|event| event.from <= time && event.to.is_none_or(|end| end >= time));
+                last_events.extend(tracker.iter().flat_map(|tracker| tracker.last_write_events(time)));
+                last_events.extend(self.describe_finding(&run).map(|finding| (time, finding)));
+            }
+        }
         let skews = explanation.iter().flat_map(|explanation| &explanation.cause.skews);
         let skews = skews.map(|skew| ScriptEvent::new(config, skew.step, skew.since, None)).collect();
         Some(FirstViolation {
-            count,
-            key: found_key,
+            count: site.count,
+            key: site.key,
             at: site.at,
+            last_events,
+            groups: explanation.as_ref().map_or_else(Vec::new, |explanation| told_groups(config, explanation)),
             explanation,
             concurrent_faults: events,
             skews,
@@ -184,8 +228,23 @@ impl Examiner<'_> {
         })
     }
 
-    /// Returns the mechanism of a violation that a run has shown, and repeats as little of that run as possible.
-    pub fn find_mechanism(&self, sighting: Sighting, config: impl FnOnce() -> Option<RunConfig>) -> Option<Mechanism> {
+    fn describe_finding(&self, run: &RunResult) -> Option<String> {
+        let property = self.symptom.property?;
+        let PropertyResult::Violated { example, .. } = run.findings.get(&property)? else { return None };
+        let description = run.end.violations.get(property.name()).and_then(|site| site.description.as_ref());
+        Some(format!("the checker finds: {}", description.unwrap_or(example)))
+    }
+
+    /// Returns the mechanism of a violation that a run has shown. With a `sighting` of it, as little of that run is
+    /// repeated as possible.
+    pub fn find_mechanism(
+        &self,
+        sighting: Option<Sighting>,
+        config: impl FnOnce() -> Option<RunConfig>,
+    ) -> Option<Mechanism> {
+        let Some(sighting) = sighting else {
+            return Some(self.examine(&config()?, None)?.explanation?.cause.mechanism);
+        };
         if let Some(mechanism) = sighting.loss.and_then(Mechanism::of_loss) {
             return Some(mechanism);
         }
@@ -203,7 +262,8 @@ impl Examiner<'_> {
 
     /// Returns whether the first violation in a run has the cause of `original`. `end` is that run's result.
     pub fn has_same_cause(&self, config: &RunConfig, end: &RunOutcome, original: &Explanation) -> bool {
-        let key = end.violations.get(self.property.name()).and_then(|site| site.keys.first().copied());
+        let site = self.symptom.property.and_then(|property| end.violations.get(property.name()));
+        let key = site.and_then(|site| site.keys.first().copied());
         let explanation = self.examine(config, key).and_then(|violation| violation.explanation);
         explanation.is_some_and(|explanation| original.has_cause_of(&explanation))
     }
@@ -222,23 +282,41 @@ impl Examiner<'_> {
     }
 
     /// Examines a script. Its last request is usually for the key of its violation.
-    fn examine_script(&self, config: &RunConfig) -> Option<FirstViolation> {
+    fn examine_script(&self, config: &RunConfig, replay: &Replay) -> Option<FirstViolation> {
         let last_key = config.steps.iter().rev().find_map(|step| match &step.action {
             Action::Operation(operation) => Some(operation.key),
             _ => None,
         });
-        self.examine(config, last_key)
+        Examiner { symptom: &self.symptom.without_scope(replay.recording.violated_at), ..*self }
+            .examine(config, last_key)
     }
 
     /// Reduces the run of `spec` to the faults and requests that `violation` needs, within a budget of runs. Returns
     /// the number of runs too.
     pub fn isolate(&self, spec: &Spec, violation: &FirstViolation, budget: u64) -> (Option<Replay>, u64) {
-        let expect = vec![Expectation::of_property(self.property.name(), Some(Must::Break))];
+        let property = self.symptom.property;
+        let expect =
+            Vec::from_iter(property.map(|property| Expectation::of_property(property.name(), Some(Must::Break))));
         match Replay::record(self, &Spec { expect, ..spec.clone() }, violation).zip(violation.explanation.as_ref()) {
             Some((empty, explanation)) => Reduction::run(self, explanation, empty, budget),
             None => (None, 0),
         }
     }
+}
+
+fn told_groups(config: &RunConfig, explanation: &Explanation) -> Vec<String> {
+    let mut names = Vec::new();
+    for (op, ..) in explanation.told.requests.iter().rev() {
+        let has_session = |group: &&GroupConfig| {
+            (group.first_session.0..group.first_session.0 + group.sessions).contains(&op.session().0)
+        };
+        if let Some(group) = config.groups.iter().find(has_session)
+            && !names.contains(&group.name)
+        {
+            names.push(group.name.clone());
+        }
+    }
+    names
 }
 
 fn is_concurrent(event: &ScriptEvent, explanation: &Explanation) -> bool {

@@ -106,7 +106,7 @@ impl Reduction<'_> {
         let extra_cost = FULL_SCRIPT_COST * config.steps.len() / (base.script.len() + requests.requests.len()).max(1);
         self.budget_left = self.budget_left.saturating_sub(1 + extra_cost as u64);
         self.runs += 1;
-        let found = self.examiner.examine_script(&config).and_then(|violation| violation.explanation);
+        let found = self.examiner.examine_script(&config, replay).and_then(|violation| violation.explanation);
         match found.filter(|found| self.explanation.is_same_violation(found) && self.explanation.has_cause_of(found)) {
             Some(found) if found.told.summaries == self.explanation.told.summaries => Likeness::SameEvents,
             Some(_) => Likeness::SameViolation,

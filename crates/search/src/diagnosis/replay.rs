@@ -27,6 +27,7 @@ pub(super) struct Recording {
     pub requests: Recorder,
     /// The key of the violation, and its position on the ring.
     pub key: (KeyId, Position),
+    pub violated_at: Option<SimTime>,
 }
 
 /// A script of some of a run's steps and requests.
@@ -61,7 +62,8 @@ impl Replay {
 
         let until = violation.at.unwrap_or(SimTime::MAX);
         base = script::without_steps(&base, &script::step_indices(&base, |step| step.at > Some(Span(until.0))));
-        if is_seen_on_the_way(examiner.property) {
+        let is_over = examiner.symptom.property.map_or(examiner.symptom.is_failure(), is_seen_on_the_way);
+        if is_over && (violation.at.is_some() || !examiner.symptom.is_failure()) {
             (base.settle, base.measure.until_settled) = (Span::ZERO, false);
         }
         let key = violation.key?;
@@ -69,7 +71,13 @@ impl Replay {
         let position = key_position(&base, &original.loaded.files, &name)?;
         // A step would send a request that no node took to any node.
         let requests = recorder.select(|request| request.began_at <= until && request.via.is_some());
-        let recording = Rc::new(Recording { base, original: Rc::new(original), requests, key: (key, position) });
+        let recording = Rc::new(Recording {
+            base,
+            original: Rc::new(original),
+            requests,
+            key: (key, position),
+            violated_at: violation.at,
+        });
         Some(Replay {
             recording,
             removed_steps: BTreeSet::new(),

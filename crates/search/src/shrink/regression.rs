@@ -6,6 +6,8 @@ use dynamo_sim_core::check::Property;
 use dynamo_sim_core::kernel::Span;
 use dynamo_sim_core::measure::Metric;
 use dynamo_sim_core::workload::ContextRule;
+use dynamo_sim_scenario::NameTable;
+use dynamo_sim_scenario::analysis::Timeline;
 use dynamo_sim_scenario::spec::*;
 
 use super::case::{Case, Target};
@@ -31,8 +33,9 @@ pub(super) fn build_test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult
         // Control operations would change the value of any other metric.
         Target::Metric | Target::Step(_) => return Spec { about, ..smallest.clone() },
     };
-    let with_control =
-        with_control_operations(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
+    // Some failures depend on the time since the start, or on nodes that have not talked to each other yet.
+    let mut with_control = [with_control_operations(smallest), with_final_control(smallest)].into_iter().flatten();
+    let with_control = with_control.find(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
     Spec { about, expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
 }
 
@@ -61,6 +64,27 @@ pub fn has_literal_merges(original: &Spec, test: &Spec) -> bool {
 /// A fix may make the operations of the counterexample fail, and then nothing else would test the property. Returns
 /// `None` if the scenario has client groups or chaos.
 pub fn with_control_operations(spec: &Spec) -> Option<Spec> {
+    let shifted = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL_DURATION), ..step.clone() });
+    let script = control_steps(spec, Span::ZERO)?.into_iter().chain(shifted).collect();
+    Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL_DURATION), ..spec.clone() })
+}
+
+/// Appends the control operations, after the last step has ended.
+fn with_final_control(spec: &Spec) -> Option<Spec> {
+    let names = NameTable::of(spec);
+    let timeline = Timeline::new(spec, &names);
+    let ends = (0..spec.script.len()).flat_map(|index| [timeline.start(index).earliest, timeline.latest_end(index)]);
+    // A fault that stays has no end.
+    let start = Span(ends.filter(|time| *time < u64::MAX).max()?.checked_add(CONTROL_DURATION.0)?);
+    let script = [spec.script.clone(), control_steps(spec, start)?].concat();
+    Some(Spec {
+        script,
+        duration: spec.duration.map(|duration| duration.max(start + CONTROL_DURATION)),
+        ..spec.clone()
+    })
+}
+
+fn control_steps(spec: &Spec, start: Span) -> Option<Vec<Step>> {
     if !spec.clients.is_empty() || spec.chaos.is_some() {
         return None;
     }
@@ -86,11 +110,9 @@ pub fn with_control_operations(spec: &Spec) -> Option<Spec> {
     let control =
         [put.clone(), get.clone(), get, put].into_iter().chain(optional).enumerate().map(|(index, action)| {
             let step =
-                Step { name: Some(name(index + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
+                Step { name: Some(name(index + 1)), client: Some(Name("zoe".into())), ..Step::at(start, action) };
             let plus = if index == 1 { Some(DistSpec::Constant(REPLICATION_WAIT)) } else { None };
             if index == 0 { step } else { Step { at: None, after: Some(name(index)), plus, ..step } }
         });
-    let shifted = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL_DURATION), ..step.clone() });
-    let script = control.chain(shifted).collect();
-    Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL_DURATION), ..spec.clone() })
+    Some(control.collect())
 }

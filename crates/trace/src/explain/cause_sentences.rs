@@ -7,6 +7,8 @@ use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_core::protocol::Outcome;
 
 use super::causes::Reason;
+use super::failures::SilentNode;
+use super::mechanism::Silence;
 use super::tracker::{ClockSkew, TrackedOp, WriteTracker};
 use super::{Mechanism, join_with_and};
 
@@ -48,7 +50,27 @@ impl WriteTracker<'_> {
             Reason::Survival { node, mechanism, is_deleted, tombstones } => {
                 self.describe_survival(*node, *mechanism, *is_deleted, tombstones.as_deref())
             }
-            Reason::Failure { request } => self.describe_failure(request),
+            Reason::ForgottenAncestor { old, successor } => format!(
+                "the vector clock of {} was truncated, so it no longer shows that it supersedes {}",
+                self.distinct_subject(successor, old),
+                self.distinct_subject(old, successor)
+            ),
+            Reason::Failure { request, silent } => self.describe_failure(request, silent),
+            Reason::LossyMerge { read } => {
+                format!("the client's merge of {} siblings drops items that only some of them have", read.read.len())
+            }
+            Reason::RestoredItem { removal, rival } => format!(
+                "{} had not seen {} and still has the item, which survives when the two meet",
+                self.distinct_subject(rival, removal),
+                self.distinct_subject(removal, rival)
+            ),
+            Reason::Unreachable { holders } => {
+                format!("the write reached no node that still runs, only {}", self.node_names(holders.clone()))
+            }
+            Reason::LostInitialValue { copies } if copies.is_empty() => "unknown".into(),
+            Reason::LostInitialValue { copies } => {
+                format!("{}, and no other copy was left", self.describe_lost_copies(copies, "the initial value"))
+            }
         }
     }
 
@@ -228,7 +250,7 @@ impl WriteTracker<'_> {
         text
     }
 
-    fn describe_failure(&self, request: &TrackedOp) -> String {
+    fn describe_failure(&self, request: &TrackedOp, silent: &[SilentNode]) -> String {
         if let Some(&(_, node, refusal)) = request.refusals.last() {
             return format!("{} refused the request because {}", self.node_name(node), refusal.reason());
         }
@@ -237,8 +259,27 @@ impl WriteTracker<'_> {
             Some(Outcome::TooFewReplicas) => "the coordinator considered too few replicas to be up",
             Some(Outcome::NoCoordinator) => "no node agreed to coordinate the request",
             Some(Outcome::Refused) => "the write would have created siblings, or replicas returned errors",
-            Some(Outcome::Ok) | None => unreachable!("the request has failed"),
+            Some(Outcome::Ok) | None => "the run ended before the request did",
         };
-        text.into()
+
+        let mut by_silence: BTreeMap<Silence, Vec<NodeId>> = BTreeMap::new();
+        for node in silent {
+            by_silence.entry(node.why).or_default().push(node.node);
+        }
+        let role = if silent.iter().any(|node| node.is_coordinator) { "the coordinator " } else { "" };
+        let clauses = Vec::from_iter(by_silence.into_iter().map(|(why, nodes)| {
+            let was = if nodes.len() == 1 { "was" } else { "were" };
+            let nodes = format!("{role}{}", self.node_names(nodes));
+            match why {
+                Silence::Partition => format!("a network partition cut off {nodes}"),
+                Silence::Down => format!("{nodes} {was} down"),
+                Silence::Paused => format!("{nodes} {was} paused"),
+                Silence::LostMessage => format!("a message to or from {nodes} was lost"),
+                Silence::Suspected => format!("{nodes} {was} taken to be down"),
+                Silence::Slow => format!("{nodes} {was} too slow"),
+                Silence::NotReached => format!("the write never reached {nodes}"),
+            }
+        }));
+        if clauses.is_empty() { text.into() } else { format!("{text}: {}", clauses.join("; ")) }
     }
 }

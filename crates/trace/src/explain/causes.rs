@@ -11,6 +11,7 @@ use dynamo_sim_core::protocol::{Outcome, operation_of};
 use dynamo_sim_core::version::{Order, Scheme, Version, order};
 
 use super::Mechanism;
+use super::failures::SilentNode;
 use super::tracker::{ClockSkew, ReplicaEvent, TrackedOp, WriteTracker};
 
 /// The nodes that have lost a write, each with the way in which it did.
@@ -60,8 +61,28 @@ pub(super) enum Reason<'t> {
         is_deleted: bool,
         tombstones: Option<LostCopies>,
     },
+    /// `successor` descends from `old`, but its truncated clock no longer shows that.
+    ForgottenAncestor {
+        old: &'t TrackedOp,
+        successor: &'t TrackedOp,
+    },
     Failure {
         request: &'t TrackedOp,
+        silent: Vec<SilentNode>,
+    },
+    LossyMerge {
+        read: &'t TrackedOp,
+    },
+    /// `rival` still has the item that the concurrent `removal` had removed.
+    RestoredItem {
+        removal: &'t TrackedOp,
+        rival: &'t TrackedOp,
+    },
+    Unreachable {
+        holders: Vec<NodeId>,
+    },
+    LostInitialValue {
+        copies: LostCopies,
     },
 }
 
@@ -78,10 +99,18 @@ impl WriteTracker<'_> {
             Reason::Unrepaired { is_lost: true, .. } => Mechanism::UnrepairedLoss,
             Reason::Unrepaired { is_lost: false, .. } => Mechanism::UnrepairedMiss,
             Reason::Survival { mechanism, .. } => *mechanism,
-            Reason::Failure { request } => match request.refusals.last() {
-                Some((.., refusal)) => Mechanism::Refusal(*refusal),
-                None => Mechanism::FailedRequest,
-            },
+            Reason::ForgottenAncestor { .. } => Mechanism::Loss(LossCause::Truncation),
+            Reason::Failure { request, silent } => {
+                match (request.refusals.last(), silent.iter().map(|node| node.why).min()) {
+                    (Some((.., refusal)), _) => Mechanism::Refusal(*refusal),
+                    (None, Some(silence)) => Mechanism::Silence(silence),
+                    (None, None) => Mechanism::FailedRequest,
+                }
+            }
+            Reason::LossyMerge { .. } => Mechanism::LossyMerge,
+            Reason::RestoredItem { .. } => Mechanism::RestoredItem,
+            Reason::Unreachable { .. } => Mechanism::HoldersDown,
+            Reason::LostInitialValue { copies } => copies.last().map_or(Mechanism::UNKNOWN, |(_, loss)| *loss),
         }
     }
 
@@ -114,7 +143,7 @@ impl WriteTracker<'_> {
         self.operation(operation_of(version.write())).filter(|_| !version.is_initial())
     }
 
-    fn returned_writes<'t>(&'t self, read: &TrackedOp) -> impl Iterator<Item = &'t TrackedOp> {
+    pub(super) fn returned_writes<'t>(&'t self, read: &TrackedOp) -> impl Iterator<Item = &'t TrackedOp> {
         read.read.iter().filter_map(|version| self.source_write(version))
     }
 
@@ -189,7 +218,7 @@ impl WriteTracker<'_> {
     }
 
     /// Returns whether `earlier` is in the causal past of `write`.
-    fn has_seen(&self, write: &TrackedOp, earlier: &TrackedOp) -> bool {
+    pub(super) fn has_seen(&self, write: &TrackedOp, earlier: &TrackedOp) -> bool {
         let (mut pending, mut visited) = (write.context.clone(), BTreeSet::new());
         while let Some(seen) = pending.pop() {
             if visited.insert(seen) {

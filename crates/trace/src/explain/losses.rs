@@ -6,7 +6,7 @@ use dynamo_sim_core::measure::LossCause;
 use dynamo_sim_data::narration::parent_op;
 
 use super::causes::Reason;
-use super::steps::{Absence, Change, Finding, Mention, Step};
+use super::steps::{Absence, Change, Event, Finding, Mention, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use super::{Explanation, Mechanism};
 
@@ -60,8 +60,36 @@ impl WriteTracker<'_> {
         self.explanation(write, steps, Reason::Loss { write, cause: loss.cause, copies: copies.collect() })
     }
 
+    /// Explains why no running node has `write` at the end, which is at `time`.
+    pub(super) fn explain_unreachable(&self, write: &TrackedOp, time: SimTime) -> Explanation {
+        let keeps_it = |node: &NodeId| self.last_fate(write, *node, time).is_some_and(|(.., fate)| fate.is_holding());
+        let (holders, others): (Vec<_>, Vec<_>) = write.involved_nodes().partition(keeps_it);
+        let mut steps = self.write_steps(write);
+        steps.extend(others.into_iter().map(|node| self.absence_step(write, node, time)));
+        for &node in &holders {
+            let outage = self.outages.iter().rfind(|(_, other, _)| *other == node);
+            steps.extend(outage.map(|(at, ..)| Step::at_replica(*at, node, Change::StaysDown)));
+        }
+        let event = Event::RunEnds { value: write.mention(), holders: holders.clone(), lacking: None };
+        steps.push(Step { at: time, event });
+        self.explanation(write, steps, Reason::Unreachable { holders })
+    }
+
+    /// Explains why no node has the initial value of the tracked key at the end, which is at `time`.
+    pub(super) fn explain_lost_initial_value(&self, time: SimTime) -> Option<Explanation> {
+        let initial = self.initial_value()?;
+        let mut steps = Vec::from_iter(
+            initial
+                .involved_nodes()
+                .map(|node| self.named_absence_step((initial, Mention::Subject(initial.id)), node, time)),
+        );
+        steps.retain(|step| step.at > SimTime::ZERO);
+        let copies = initial.involved_nodes().filter_map(|node| Some((node, self.loss_cause(initial, node, time)?)));
+        Some(self.explanation(initial, steps, Reason::LostInitialValue { copies: copies.collect() }))
+    }
+
     /// Describes the get of `update` if it did not return the earlier or concurrent `write`, and why.
-    fn unseen_by_update_steps(&self, write: &TrackedOp, update: &TrackedOp) -> Vec<Step> {
+    pub(super) fn unseen_by_update_steps(&self, write: &TrackedOp, update: &TrackedOp) -> Vec<Step> {
         let get = self.reads().find(|read| parent_op(read.id) == parent_op(update.id) && !read.returned(write));
         let Some(get) = get.filter(|_| update.ended_at() > write.started_at) else { return Vec::new() };
         let name = Mention::Distinct(write.id, update.id);

@@ -26,7 +26,27 @@ pub enum Mechanism {
     MissedReplacement,
     LateValue,
     Refusal(Refusal),
+    Silence(Silence),
     FailedRequest,
+    LossyMerge,
+    RestoredItem,
+    HoldersDown,
+    /// The configuration lacks something that the property assumes.
+    UnmetAssumption,
+}
+
+/// Why a node did not respond to a request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Silence {
+    Partition,
+    Down,
+    Paused,
+    LostMessage,
+    /// The coordinator took it to be down, and did not ask it.
+    Suspected,
+    Slow,
+    /// Another node was to pass the write on to it.
+    NotReached,
 }
 
 /// Why a node refused a request.
@@ -125,7 +145,18 @@ impl Mechanism {
             Mechanism::Refusal(Refusal::Stopping) => "a node that is shutting down",
             Mechanism::Refusal(Refusal::ReplicaQueueFull) => "a full queue on a replica",
             Mechanism::Refusal(Refusal::ReplicaExpired) => "an expired deadline on a replica",
+            Mechanism::Silence(Silence::Partition) => "a network partition",
+            Mechanism::Silence(Silence::Down) => "a node that is down",
+            Mechanism::Silence(Silence::Paused) => "a paused node",
+            Mechanism::Silence(Silence::LostMessage) => "a lost message",
+            Mechanism::Silence(Silence::Suspected) => "a replica that is taken to be down",
+            Mechanism::Silence(Silence::Slow) => "a late response",
+            Mechanism::Silence(Silence::NotReached) => "a write that is not passed on",
             Mechanism::FailedRequest => "a failed request",
+            Mechanism::LossyMerge => "a merge that drops items",
+            Mechanism::RestoredItem => "a concurrent write that still has a removed item",
+            Mechanism::HoldersDown => "a write that only stopped nodes have",
+            Mechanism::UnmetAssumption => "an assumption that the configuration does not meet",
         }
     }
 }

@@ -1,18 +1,20 @@
 //! Explains why a read was stale or a write was lost: which replicas acknowledged the write, what happened to each
 //! copy, and which replicas responded to the read.
 //!
-//! `tracker` observes the run, and the checker says which write is concerned. This module, `losses`, `resurrections`
-//! and `failures` explain a violation as `steps` and one of the `causes`. `told` lists the facts in those steps.
-//! `sentences` and `cause_sentences` word them last, and no code reads the words.
+//! `tracker` observes the run, and `symptom` finds the event that an expectation counts. This module, `losses`,
+//! `resurrections`, `items` and `failures` explain it as `steps` and one of the `causes`. `told` lists the facts in those
+//! steps. `sentences` and `cause_sentences` word them last, and no code reads the words.
 
 mod cause_sentences;
 mod causes;
 mod failures;
+mod items;
 mod losses;
 mod mechanism;
 mod resurrections;
 mod sentences;
 mod steps;
+mod symptom;
 mod told;
 mod tracker;
 
@@ -20,14 +22,17 @@ use std::collections::BTreeSet;
 
 use causes::Reason;
 use dynamo_sim_campaign::runs::RunResult;
-use dynamo_sim_core::check::Property;
+use dynamo_sim_core::check::{Anomaly, AnomalyKind, Property};
 use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
+use dynamo_sim_core::measure::SessionGuarantee;
 use dynamo_sim_core::protocol::Outcome;
 use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
-pub use mechanism::{Mechanism, Refusal};
+pub use mechanism::{Mechanism, Refusal, Silence};
 pub use sentences::join_with_and;
 use steps::{Change, Event, Finding, Mention, Step};
+use symptom::SiteEvent;
+pub use symptom::{RequestLog, Site, Symptom};
 pub use told::Told;
 pub use tracker::{ClockSkew, WriteTracker};
 use tracker::{ReplicaEvent, TrackedOp};
@@ -80,20 +85,53 @@ impl Explanation {
 }
 
 impl WriteTracker<'_> {
-    /// Returns whether violations of `property` come down to a missing write or a failed request, and can therefore be explained.
-    pub const fn can_explain(property: Property) -> bool {
-        use Property::*;
-        matches!(
-            property,
-            Regular | ReadYourWrites | MonotonicReads | Linearizable | MonotonicWrites | WritesFollowReads
-        ) || matches!(property, NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe)
-            || matches!(property, Convergence | NewestWriteWins | NoResurrectedDeletes | NoResurrectedSiblings)
-            || matches!(property, AvailableWhenReachable)
+    /// Explains the first event of a symptom, which must be on the tracked key. Returns `None` if no missing write or
+    /// failed request is behind it. The checker must have listed the incidents of lost writes.
+    pub fn explain(&self, site: &Site, run: &RunResult) -> Option<Explanation> {
+        match &site.event {
+            SiteEvent::Violation(property) => self.explain_violation(*property, run),
+            SiteEvent::Anomaly(anomaly) => self.explain_anomaly(anomaly, anomaly.at.unwrap_or(run.end.ended_at)),
+            SiteEvent::Failure(request) => Some(self.explain_failure(self.operation(*request)?)),
+        }
     }
 
-    /// Explains a violation on the tracked key. Returns `None` if no missing write is found. The checker must have
-    /// listed the incidents of lost writes.
-    pub fn explain(&self, property: Property, run: &RunResult) -> Option<Explanation> {
+    fn explain_anomaly(&self, anomaly: &Anomaly, time: SimTime) -> Option<Explanation> {
+        let request = anomaly.request.and_then(|request| self.operation(request));
+        let write = anomaly.write.and_then(|write| self.operation(write));
+        match anomaly.kind {
+            AnomalyKind::StaleRead => self.explain_stale_read(request?),
+            AnomalyKind::SessionViolation(guarantee) => match guarantee {
+                SessionGuarantee::ReadYourWrites => Some(self.explain_miss(request?, write?, None)),
+                SessionGuarantee::MonotonicReads => self.explain_regress(request?, write?),
+                SessionGuarantee::MonotonicWrites => {
+                    self.explain_order(write?, Property::MonotonicWrites, (anomaly.node, time))
+                }
+                SessionGuarantee::WritesFollowReads => {
+                    self.explain_order(write?, Property::WritesFollowReads, (anomaly.node, time))
+                }
+            },
+            AnomalyKind::LostWrite
+            | AnomalyKind::ShadowedWrite
+            | AnomalyKind::MaskedWrite
+            | AnomalyKind::ItemsOfLostWrite => Some(self.explain_loss(write?, anomaly.loss.as_ref()?)),
+            AnomalyKind::UnreachableWrite => Some(self.explain_unreachable(write?, time)),
+            AnomalyKind::LostInitialValue => self.explain_lost_initial_value(time),
+            AnomalyKind::DroppedItems => Some(self.explain_lossy_merge(request?)),
+            AnomalyKind::ReturnedValue => self.explain_resurrection(write?, true, time),
+            AnomalyKind::ReturnedItem { item, .. } => self.explain_returned_item(item, request, time),
+        }
+    }
+
+    /// Explains why `read` missed `write`, which an earlier read of its session had returned.
+    fn explain_regress(&self, read: &TrackedOp, write: &TrackedOp) -> Option<Explanation> {
+        let is_earlier =
+            |earlier: &&TrackedOp| earlier.id.session() == read.id.session() && earlier.ended_at() < read.ended_at();
+        let earlier = self.reads().filter(is_earlier).rfind(|earlier| earlier.returned(write))?;
+        Some(self.explain_miss(read, write, Some(earlier)))
+    }
+
+    /// Explains the first violation of a property, like [`WriteTracker::explain`].
+    pub fn explain_violation(&self, property: Property, run: &RunResult) -> Option<Explanation> {
         use Property::*;
         let site = run.end.violations.get(property.name())?;
         let write = site.write.and_then(|write| self.operation(write));
@@ -105,16 +143,7 @@ impl WriteTracker<'_> {
                 let write = write?;
                 Some(self.explain_miss(reads.find(|read| read.id.session() == write.id.session())?, write, None))
             }
-            MonotonicReads => reads.find_map(|read| {
-                let is_earlier =
-                    |earlier: &&TrackedOp| earlier.id.session() == read.id.session() && earlier.ended_at() < time;
-                let write = write?;
-                Some(self.explain_miss(
-                    read,
-                    write,
-                    Some(self.reads().filter(is_earlier).rfind(|earlier| earlier.returned(write))?),
-                ))
-            }),
+            MonotonicReads => reads.find_map(|read| self.explain_regress(read, write?)),
             Linearizable => self.explain_linearizability(self.operation(site.operation?)?),
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => {
                 Some(self.explain_loss(write?, run.first_losses.get(&property)?))
@@ -126,9 +155,21 @@ impl WriteTracker<'_> {
             NoResurrectedDeletes | NoResurrectedSiblings => {
                 self.explain_resurrection(write?, property == NoResurrectedDeletes, time)
             }
-            AvailableWhenReachable => self.explain_failure(time),
+            AvailableWhenReachable => {
+                let has_failed = |request: &&TrackedOp| request.ended_at() == time && !request.succeeded_by(time);
+                Some(self.explain_failure(self.tracked_operations().find(has_failed)?))
+            }
+            MergesKeepItems => Some(self.explain_lossy_merge(reads.find(|read| read.read.len() > 1)?)),
             _ => None,
         }
+    }
+
+    /// Describes the last write of the tracked key that was coordinated by `time`.
+    pub fn last_write_events(&self, time: SimTime) -> Vec<TimedClause> {
+        let write =
+            self.writes().filter(|write| write.coordinated_at() <= time).max_by_key(|write| write.coordinated_at());
+        let steps = write.into_iter().flat_map(|write| self.write_steps(write));
+        steps.map(|step| (step.at, self.clause(&step))).collect()
     }
 
     /// Describes the requests for the tracked key that are not among the `told` facts, and each node with several of

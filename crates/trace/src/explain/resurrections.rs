@@ -2,6 +2,7 @@
 
 use dynamo_sim_core::kernel::{NodeId, SimTime};
 use dynamo_sim_core::protocol::AppliedBy;
+use dynamo_sim_core::version::Scheme;
 
 use super::causes::Reason;
 use super::steps::{Change, Event, Finding, Mention, Step};
@@ -55,6 +56,11 @@ impl WriteTracker<'_> {
             }
         };
         let seen_at = sighting.at;
+        if let Some(successor) = self.find_truncated_successor(old, &replicas, seen_at) {
+            let mut steps = [self.write_steps(old), self.successor_steps(old, successor), vec![sighting]].concat();
+            steps.extend(oldest_copy(old, replicas.into_iter(), seen_at).map(|copy| copy.step(old, value)));
+            return Some(self.explanation(successor, steps, Reason::ForgottenAncestor { old, successor }));
+        }
         let mut steps = [self.write_steps(old), self.write_steps(replacement), vec![sighting]].concat();
         if replacement.version.as_ref().zip(old.version.as_ref()).is_some_and(|(new, old)| self.prevails(old, new)) {
             return Some(self.explanation(replacement, steps, Reason::Hiding { loser: replacement, winner: old }));
@@ -100,6 +106,18 @@ impl WriteTracker<'_> {
             steps,
             Reason::Survival { node: source.node, mechanism, is_deleted, tombstones },
         ))
+    }
+
+    /// Returns the first descendant of `old` whose clock does not dominate it, if one of `replicas` keeps such a write
+    /// beside `old`. However `old` got there, a whole clock would have removed it.
+    fn find_truncated_successor(&self, old: &TrackedOp, replicas: &[NodeId], time: SimTime) -> Option<&TrackedOp> {
+        if !matches!(self.names.config.node.versioning.scheme, Scheme::VectorClock { max_entries: Some(_), .. }) {
+            return None;
+        }
+        let has_forgotten = |write: &&TrackedOp| !self.replaces(write, old) && self.has_seen(write, old);
+        let is_kept = |write: &&TrackedOp| replicas.iter().any(|node| write.is_held_by(*node, time));
+        let kept = self.writes().filter(is_kept).find(has_forgotten)?;
+        self.writes().filter(has_forgotten).find(|write| write.id == kept.id || self.has_seen(kept, write))
     }
 
     /// Returns the first write, or delete if `is_deleted`, that had replaced `old` by `time`, or else should have.

@@ -9,6 +9,8 @@ use dynamo_sim_core::network::DropReason;
 use dynamo_sim_core::protocol::{Deletes, DiskFate, Outcome};
 use dynamo_sim_core::workload::OpKind;
 
+use super::failures::SilentNode;
+use super::mechanism::Silence;
 use super::steps::{Absence, Change, Event, Finding, Mention, Stage, Step};
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 use crate::node_events::applied_by_labels;
@@ -148,6 +150,9 @@ impl WriteTracker<'_> {
             Mention::Distinct(op, other) => self.distinct_subject(self.tracked(op), self.tracked(other)),
             Mention::Dated(op) => self.dated_subject(self.tracked(op)),
             Mention::ValueOf(op, other) => format!("the value of {}", self.noun(Mention::Distinct(op, other))),
+            Mention::RemovedItem(op, other) => {
+                format!("the item that {} had removed", self.noun(Mention::Distinct(op, other)))
+            }
         }
     }
 
@@ -199,6 +204,7 @@ impl WriteTracker<'_> {
                 format!("returns {}, but not {}", self.noun(returned), self.noun(missed))
             }
             Finding::ReturnsTwoVersions => "returns two versions of the write".into(),
+            Finding::ReturnsSiblings => format!("returns {} siblings, which the client merges", read.read.len()),
             Finding::Misses(it) => format!("misses {}", self.noun(it)),
             Finding::DoesNotSee(it) => format!("does not see {}", self.noun(it)),
         };
@@ -215,7 +221,10 @@ impl WriteTracker<'_> {
         let name = self.node_name(node);
         match change {
             Change::Lacks { write, it, reason, replaced } => {
-                let clause = self.absence_clause((self.tracked(write), &self.noun(it)), (at, node), reason);
+                let mut clause = self.absence_clause((self.tracked(write), &self.noun(it)), (at, node), reason);
+                if self.past_hint_window.contains(&(write, node)) {
+                    clause += "; no hint is stored, because the outage has outlasted the hint window";
+                }
                 match replaced {
                     Some(earlier) => format!("{clause}; on {name}, it had replaced {}", self.noun(earlier)),
                     None => clause,
@@ -223,6 +232,8 @@ impl WriteTracker<'_> {
             }
             Change::Refuses(it, refusal) => format!("{name} refuses {} because {}", self.noun(it), refusal.reason()),
             Change::LosesDisk => format!("{name} loses its disk"),
+            Change::StaysDown => format!("{name} stops for the rest of the run"),
+            Change::IsSilent(request, silent) => self.silence_clause(self.tracked(request), silent),
             Change::HasReplicas { count, of } => {
                 format!("{name} has {count} of the {of} replicas of the key, on different vnodes")
             }
@@ -250,6 +261,25 @@ impl WriteTracker<'_> {
                     _ => format!("{name} stores {it}{how}"),
                 }
             }
+        }
+    }
+
+    fn silence_clause(&self, request: &TrackedOp, silent: SilentNode) -> String {
+        let name = self.node_name(silent.node);
+        let message =
+            if silent.has_responded { format!("the response of {name}") } else { format!("the request to {name}") };
+        match silent.why {
+            Silence::Partition => format!("a network partition blocks {message}"),
+            Silence::LostMessage => format!("{message} is lost in the network"),
+            Silence::Down => format!("{name} is down, and does not respond"),
+            Silence::Paused => format!("{name} is paused, and does not respond"),
+            Silence::Suspected => {
+                let coordinator = request.coordinator.map_or("the coordinator".into(), |node| self.node_name(node));
+                format!("{coordinator} suspects that {name} is down, and does not ask it")
+            }
+            Silence::Slow if silent.has_responded => format!("{message} is still in flight"),
+            Silence::Slow => format!("{name} has not responded yet"),
+            Silence::NotReached => format!("the write has not been passed on to {name}"),
         }
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use dynamo_sim_core::kernel::{NodeId, OpId, SimTime};
 use dynamo_sim_core::protocol::{AppliedBy, operation_of};
 
+use super::failures::SilentNode;
 use super::mechanism::Refusal;
 use super::tracker::{ReplicaEvent, TrackedOp, WriteTracker};
 
@@ -61,6 +62,7 @@ pub(super) enum Finding {
         missed: Mention,
     },
     ReturnsTwoVersions,
+    ReturnsSiblings,
     Misses(Mention),
     /// The read belongs to an update, which therefore conflicts with the write.
     DoesNotSee(Mention),
@@ -76,6 +78,8 @@ pub(super) enum Change {
         replaced: Option<Mention>,
     },
     LosesDisk,
+    StaysDown,
+    IsSilent(OpId, SilentNode),
     HasReplicas {
         count: usize,
         of: usize,
@@ -128,6 +132,8 @@ pub(super) enum Mention {
     Dated(OpId),
     /// The value of the first write, which the second has replaced.
     ValueOf(OpId, OpId),
+    /// The item that the first write has removed, and the second still has.
+    RemovedItem(OpId, OpId),
 }
 
 impl Step {

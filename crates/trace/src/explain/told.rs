@@ -82,6 +82,16 @@ impl WriteTracker<'_> {
                 }
                 failures.push((node, discriminant(&event)));
             }
+            for message in request.messages.iter().filter(|_| matches!(cause.mechanism, Mechanism::Silence(_))) {
+                let reason = match message.event {
+                    ReplicaEvent::Dropped(reason) => Some(reason),
+                    ReplicaEvent::ReceiverDown | ReplicaEvent::ReceiverPaused => None,
+                    _ => continue,
+                };
+                let ends = [message.header.to, message.header.from].into_iter().filter_map(|end| end.as_node());
+                told.misses
+                    .extend(ends.filter(|node| is_told(message.at, *node)).map(|node| (message.at, node, reason)));
+            }
             told.misses.extend(request.holdups.iter().map(|(time, node)| (*time, *node, None)));
             if !failures.is_empty() {
                 let mut crashes = self.data_losses.iter().filter(|(_, node, _)| Some(*node) == request.coordinator);

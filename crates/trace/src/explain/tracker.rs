@@ -20,7 +20,7 @@ use dynamo_sim_core::version::Version;
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_data::narration::TraceFormatter;
 
-use super::mechanism::{Mechanism, Refusal};
+use super::mechanism::{Mechanism, Refusal, Silence};
 
 /// The number of recent writes to remember per key when all keys are tracked.
 const MAX_WRITES_PER_KEY: usize = 8;
@@ -123,6 +123,16 @@ pub(super) struct TrackedOp {
     /// Replica events in chronological order. A read has one per response: `Stored` if the node has a value, otherwise
     /// `Received`.
     pub replica_events: Vec<(SimTime, NodeId, ReplicaEvent)>,
+    /// The messages until the request ended. Empty if all keys are tracked.
+    pub messages: Vec<TrackedMessage>,
+}
+
+/// A message of a request, with its latest event.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TrackedMessage {
+    pub header: Header,
+    pub at: SimTime,
+    pub event: ReplicaEvent,
 }
 
 /// A clock skew fault that has started.
@@ -154,11 +164,14 @@ pub struct WriteTracker<'a> {
     changing_placement: Option<Rc<Placement>>,
     /// The crashes and wipes, with their effect on the disk.
     pub(super) data_losses: Vec<(SimTime, NodeId, DiskFate)>,
+    /// When a node crashed or was paused.
+    pub(super) outages: Vec<(SimTime, NodeId, Silence)>,
     /// When a node began to suspect a peer. Empty if all keys are tracked.
     pub(super) suspicions: Vec<(SimTime, NodeId, NodeId)>,
     /// The writes that left no hint for an owner because of the hint window. Empty if all keys are tracked.
     pub(super) past_hint_window: Vec<(OpId, NodeId)>,
     has_found_initial_value: bool,
+    initial_value: Option<OpId>,
     skews: Vec<ClockSkew>,
     /// The script steps of the active partitions.
     cuts: Vec<u32>,
@@ -185,11 +198,18 @@ impl<'a> WriteTracker<'a> {
             suspicions: Vec::new(),
             past_hint_window: Vec::new(),
             has_found_initial_value: false,
+            initial_value: None,
+            outages: Vec::new(),
             skews: Vec::new(),
             cuts: Vec::new(),
             stale_reads: BTreeMap::new(),
             own_writes_missed: BTreeMap::new(),
         }
+    }
+
+    /// Tracks the initial value from the start of the run, since it can be lost without any request for its key.
+    pub fn track_initial_value(&mut self) {
+        self.by_key.extend(self.tracked_key.map(|key| (key, VecDeque::new())));
     }
 
     pub(super) fn operation(&self, id: OpId) -> Option<&TrackedOp> {
@@ -212,6 +232,10 @@ impl<'a> WriteTracker<'a> {
     pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &TrackedOp> {
         self.tracked_operations()
             .filter(|operation| operation.kind == OpKind::Get && operation.outcome() == Some(Outcome::Ok))
+    }
+
+    pub(super) fn initial_value(&self) -> Option<&TrackedOp> {
+        self.operation(self.initial_value?)
     }
 
     pub(super) fn has_ring_changed(&self) -> bool {
@@ -332,7 +356,28 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
-    fn on_write_request(&mut self, now: SimTime, header: Header, event: ReplicaEvent) {
+    fn record_message(&mut self, at: SimTime, header: Header, event: ReplicaEvent) {
+        let Some(request) = self.operations.get_mut(&header.op) else { return };
+        if self.tracked_key.is_some() && request.ended.is_none() {
+            request.messages.retain(|message| message.header.number != header.number);
+            request.messages.push(TrackedMessage { header, at, event });
+        }
+    }
+
+    /// Records a partition, which also holds up the messages that are in flight.
+    fn on_cut(&mut self, now: SimTime, step: u32) {
+        self.cuts.push(step);
+        let open = self.tracked_operations().filter(|request| request.ended.is_none());
+        let messages = open.flat_map(|request| &request.messages).filter(|message| message.event == ReplicaEvent::Sent);
+        for header in Vec::from_iter(messages.map(|message| message.header)) {
+            if is_cut_between(self.names.config, step, header.from, header.to) {
+                self.record_message(now, header, ReplicaEvent::Dropped(DropReason::Cut));
+            }
+        }
+    }
+
+    fn on_message(&mut self, now: SimTime, header: Header, event: ReplicaEvent) {
+        self.record_message(now, header, event);
         if header.leg == Leg::WriteRequest
             && let Some(to) = header.to.as_node()
         {
@@ -380,6 +425,7 @@ impl<'a> WriteTracker<'a> {
             nodes.iter().filter_map(|node| Some((node.id(), node.versions(key).iter().find(|v| v.is_initial())?)));
         for (node, version) in holders {
             let id = operation_of(version.write());
+            self.initial_value = Some(id);
             if !self.operations.contains_key(&id) {
                 let initial = TrackedOp::new(id, OpKind::Put, key, SimTime::ZERO);
                 self.operations.insert(id, TrackedOp { version: Some(version.clone()), ..initial });
@@ -469,6 +515,13 @@ impl<'a> WriteTracker<'a> {
                     operation.former_owners.extend(Vec::from_iter(others.map(|position| from[position])));
                 }
             }
+            // A coordinator that gives up at once has told of no other event.
+            NodeEvent::Answered { op, outcome, .. }
+                if *outcome != Outcome::Ok
+                    && self.operation(*op).is_some_and(|request| request.coordinator.is_none()) =>
+            {
+                self.record_coordinator(*op, node, nodes);
+            }
             NodeEvent::Suspected { peer, .. } if self.tracked_key.is_some() => self.suspicions.push((now, node, *peer)),
             NodeEvent::HintPastWindow { owner, key, version } if self.tracked_key == Some(*key) => {
                 self.past_hint_window.push((operation_of(version.write()), *owner));
@@ -557,6 +610,11 @@ impl Observer for WriteTracker<'_> {
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        if let Observation::Placed { nodes, .. } | Observation::Down { nodes, .. } = *observation
+            && !self.has_found_initial_value
+        {
+            self.find_initial_value(nodes);
+        }
         match *observation {
             Observation::Started { op, kind, key, part, group, .. } => {
                 self.on_started(now, (op, kind, part), key);
@@ -572,10 +630,10 @@ impl Observer for WriteTracker<'_> {
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
-            Observation::Sent { header, message: Message::Put { .. }, .. } if header.leg == Leg::Forward => {
-                self.on_forward(now, header)
-            }
-            Observation::Sent { header, fate, .. } => {
+            Observation::Sent { header, fate, message, .. } => {
+                if header.leg == Leg::Forward && matches!(message, Message::Put { .. }) {
+                    self.on_forward(now, header);
+                }
                 let is_cut = |step: &u32| is_cut_between(self.names.config, *step, header.from, header.to);
                 let event = match fate {
                     MessageFate::Lost(reason) => ReplicaEvent::Dropped(reason),
@@ -583,11 +641,12 @@ impl Observer for WriteTracker<'_> {
                     _ if self.cuts.iter().any(is_cut) => ReplicaEvent::Dropped(DropReason::Cut),
                     _ => ReplicaEvent::Sent,
                 };
-                self.on_write_request(now, header, event);
+                self.on_message(now, header, event);
             }
             Observation::Arrived { header, end: Reception::ReceiverPaused, .. }
                 if matches!(header.leg, Leg::ClientRequest | Leg::Forward) =>
             {
+                self.record_message(now, header, ReplicaEvent::ReceiverPaused);
                 if let Some((write, node)) = self.operations.get_mut(&header.op).zip(header.to.as_node())
                     && write.kind != OpKind::Get
                     && write.creations.is_empty()
@@ -602,7 +661,7 @@ impl Observer for WriteTracker<'_> {
                     Reception::ReceiverDown => ReplicaEvent::ReceiverDown,
                     Reception::ReceiverPaused => ReplicaEvent::ReceiverPaused,
                 };
-                self.on_write_request(now, header, fate);
+                self.on_message(now, header, fate);
             }
             Observation::Placed { placement, .. } => {
                 if !placement.gaining.is_empty() {
@@ -612,6 +671,9 @@ impl Observer for WriteTracker<'_> {
                     self.former_placement = self.placement.replace(Rc::clone(placement));
                 }
             }
+            Observation::Down { node, crashed, .. } => {
+                self.outages.push((now, node, if crashed { Silence::Down } else { Silence::Paused }));
+            }
             Observation::DataLost { node, crash, nodes } => {
                 self.on_data_lost((now, node), crash.unwrap_or(DiskFate::Lost), nodes);
             }
@@ -619,7 +681,7 @@ impl Observer for WriteTracker<'_> {
                 Action::Fault(Fault::Skew { by, .. }) => {
                     self.skews.push(ClockSkew { step, since: now, is_ahead: by > 0, has_ended: false })
                 }
-                Action::Fault(Fault::Cut(_)) => self.cuts.push(step),
+                Action::Fault(Fault::Cut(_)) => self.on_cut(now, step),
                 _ => {}
             },
             Observation::FaultEnds { step, .. } => {
@@ -642,7 +704,7 @@ impl TrackedOp {
             id, kind, key, is_part, started_at, ended, coordinator, owners, former_owners, suspected,
             quorum_replicas, read, missed, resends, version, skews, creations, replica_events, fallbacks, pending,
             is_missed: false, repairs: Vec::new(), context: Vec::new(), forwards: Vec::new(), holdups: Vec::new(),
-            refusals: Vec::new(),
+            refusals: Vec::new(), messages: Vec::new(),
         };
         operation
     }

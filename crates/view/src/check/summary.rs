@@ -13,6 +13,8 @@ use dynamo_sim_search::check::{
     CheckHarm, CheckHarmExt, Failure, SIMULATOR_BUG, Seeds, Survey, UntriedFault, Violation,
 };
 
+use dynamo_sim_trace::explain::Symptom;
+
 use super::{Report, fix_line, has_passed, join_paragraphs, wrap_with_label};
 use crate::check_format::{coverage_line, totals_line, truncate_example};
 use crate::omissions;
@@ -250,7 +252,6 @@ impl Report<'_> {
         lines.extend(self.unguaranteed_lines());
         for (index, (name, runs)) in violations.iter().take(MAX_SHOWN_VIOLATIONS).enumerate() {
             let failure = runs[0].0;
-            let harm = self.harm_for_violation(name);
             if index > 0 {
                 let runs = with_commas(runs.len() as u64);
                 let total_runs = pluralize(self.seeds.runs, "run");
@@ -262,7 +263,7 @@ impl Report<'_> {
                 _ if self.is_built_in => {}
                 0 => lines.extend(self.first_violation_lines(runs[0])),
                 _ => {
-                    lines.extend(harm.into_iter().flat_map(cause_lines));
+                    lines.extend(self.undiagnosed_cause_lines(runs[0]));
                     lines.push(self.replay_line(failure.seed));
                     lines.extend(self.shrink_line(runs[0]));
                 }
@@ -283,12 +284,34 @@ impl Report<'_> {
         };
         let mut lines = wrap_with_label("    seed    ", &format!("{}{setting}: {heading}", failure.seed));
         lines.extend(self.explanation_lines());
-        if let (Some(harm), None) = (self.harm_for_violation(&violation.what), self.diagnosis) {
-            lines.extend(cause_lines(harm));
+        if self.diagnosis.is_none() {
+            lines.extend(self.undiagnosed_cause_lines((failure, violation)));
         }
         lines.push(self.replay_line(failure.seed));
         lines.extend(self.shrink_line((failure, violation)));
         lines
+    }
+
+    /// Gives the cause of the harm behind a violation that has no diagnosis, or says that it is unknown.
+    fn undiagnosed_cause_lines(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
+        let has_name =
+            |limit: &&Expectation| (0..limit.settings.len()).any(|index| limit.text(index) == violation.what);
+        let symptom = match (Property::from_name(&violation.what), self.expectations.iter().find(has_name)) {
+            (Some(property), _) => Some(Symptom::of_property(property)),
+            (None, Some(Expectation { subject: Subject::Metric { query, .. }, .. })) if violation.is_excess => {
+                Symptom::of_query(query)
+            }
+            (None, _) => None,
+        };
+        let kind = symptom.as_ref().and_then(Symptom::harm);
+        let harms = self.worst_harms().filter(|harm| kind.is_some_and(|kind| harm.kind.is_subsumed_by(kind)));
+        let reason = match harms.max_by_key(|harm| harm.severity()) {
+            Some(harm) => return cause_lines(harm),
+            None if failure.has_aborted => return Vec::new(),
+            None if symptom.is_some() => "unknown: only the most frequent violation is examined",
+            None => "unknown: only properties and harms are examined",
+        };
+        wrap_with_label("    cause   ", reason)
     }
 
     fn shrink_line(&self, (failure, violation): (&Failure, &Violation)) -> Option<String> {

@@ -6,10 +6,8 @@ mod cases;
 mod comparison;
 mod expectations;
 mod facts;
-mod grid;
 mod harms;
 mod header;
-mod headings;
 mod metric_tables;
 mod nines;
 mod notes;
@@ -50,7 +48,7 @@ const YELLOW: &str = "\u{1b}[33m";
 pub const RESET: &str = "\u{1b}[0m";
 
 /// A placeholder for a space at which a line must not be wrapped. It is one column wide, and not whitespace.
-const NO_BREAK_SPACE: &str = "\u{e000}";
+pub(super) const NO_BREAK_SPACE: &str = "\u{e000}";
 
 /// The remark for a scenario without expectations.
 const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";
@@ -89,7 +87,7 @@ fn padding(text: &str, width: usize) -> String {
 }
 
 /// Wraps `text` into lines of at most `width` columns.
-fn wrap_text(text: &str, width: usize) -> Vec<String> {
+pub(super) fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
     let mut words = text.split_whitespace().peekable();
     let mut unbroken = Vec::new();

@@ -11,7 +11,7 @@ use dynamo_sim_results::reader::Results;
 use dynamo_sim_results::summary::SweepSummary;
 
 use crate::cell::with_stored_interval;
-use crate::metric_columns::second_table;
+use crate::columns::metrics::second_table;
 
 const COLUMNS: [&str; 9] =
     ["phase", "client", "measure", "value", "low", "high", "approximate", "failure_rate", "operations"];

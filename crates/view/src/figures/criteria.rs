@@ -18,7 +18,7 @@ use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, failure_mark, table_rows};
 use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
-use crate::metric_columns::second_table;
+use crate::columns::metrics::second_table;
 use crate::outcome_tables::by_setting::row_outcomes;
 use crate::outcome_tables::labels::displayed_fit;
 use crate::outcome_tables::measure::{Measure, all_measures};

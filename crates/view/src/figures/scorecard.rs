@@ -10,7 +10,7 @@ use super::common::{distinct, format_list, uppercase_first};
 use super::criteria::{self, Criterion};
 use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
-use crate::metric_columns::unequal_runs_note;
+use crate::columns::metrics::unequal_runs_note;
 use crate::outcome_tables::labels::setting_verdict;
 
 /// The maximum number of rows that can be read at a glance.

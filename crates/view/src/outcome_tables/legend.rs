@@ -1,6 +1,8 @@
 //! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
+#[cfg(feature = "cli")]
+use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
 use dynamo_sim_campaign::statistics::MissingReason;
 use dynamo_sim_core::measure::Stat;
@@ -160,4 +162,16 @@ pub(super) fn sweep_p999_note(sweep: &SweepSummary, table: &[Outcome], level: De
         return None;
     }
     p999_hint(sweep, table, &[GETS], PercentileBasis::Successes)
+}
+
+/// Returns whether the configuration rules out this harm.
+#[cfg(feature = "cli")]
+pub(crate) fn is_ruled_out(harm: &dynamo_sim_campaign::harms::Harm, sweep: &SweepSummary) -> bool {
+    sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.to_check_kind()))
+}
+
+/// Returns a note on what the guarantees behind the zeros do not cover.
+#[cfg(feature = "cli")]
+pub(crate) fn guarantee_caveat(sweep: &SweepSummary) -> Option<String> {
+    sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.to_check_kind()))
 }

@@ -8,6 +8,10 @@ pub(super) mod by_phase;
 pub(super) mod by_setting;
 mod clients;
 pub(super) mod findings;
+#[cfg(feature = "cli")]
+pub(super) mod grids;
+#[cfg(feature = "cli")]
+pub(super) mod headings;
 pub(super) mod labels;
 pub(super) mod legend;
 pub(super) mod measure;

@@ -12,6 +12,7 @@ use dynamo_sim_results::summary::SweepSummary;
 
 use super::facts::{format_failures, format_lost_writes};
 use super::{DIM, new_table, render_table, write_paragraph};
+use crate::outcome_tables::legend::{guarantee_caveat, is_ruled_out};
 
 /// Writes a table for each kind of harm, then their causes.
 pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize) {
@@ -60,16 +61,6 @@ pub(super) fn write_details(out: &mut String, sweep: &SweepSummary, width: usize
     for line in &lines {
         write_paragraph(out, "  ", 2, line, width, "");
     }
-}
-
-/// Returns whether the configuration rules out this harm.
-pub(super) fn is_ruled_out(harm: &Harm, sweep: &SweepSummary) -> bool {
-    sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.to_check_kind()))
-}
-
-/// Returns a note on what the guarantees behind the zeros do not cover.
-pub(super) fn guarantee_caveat(sweep: &SweepSummary) -> Option<String> {
-    sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.to_check_kind()))
 }
 
 /// Describes the upper bound for a harm that was not seen, based on the setting with the fewest runs.

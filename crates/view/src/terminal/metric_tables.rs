@@ -9,12 +9,12 @@ use dynamo_sim_core::measure::{Metric, Topic, Unit};
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{Average, Column};
 
-use super::headings::Headings;
 use super::{sheet, write_paragraph};
 use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, legend, remarks_suffix};
-use crate::metric_columns::{self, has_custom_table};
+use crate::columns::metrics::{self, has_custom_table};
 use crate::outcome_tables::by_setting::sweep_sheet;
 use crate::outcome_tables::findings::unsynced_sentence;
+use crate::outcome_tables::headings::Headings;
 use crate::outcome_tables::labels::settings_sheet;
 use crate::outcome_tables::selection::{shown_settings, unlisted_note};
 use crate::outcome_tables::{DetailLevel, Sheet, SheetColumn};
@@ -25,8 +25,8 @@ const ENDLESS_FAULT_NOTE: &str =
 
 /// Returns the requested columns and those of the mechanisms, which accompany a grid or a single setting.
 fn requested_and_mechanisms(sweep: &SweepSummary) -> Vec<&Column> {
-    let mut selected = metric_columns::requested(sweep);
-    for column in metric_columns::mechanisms(sweep) {
+    let mut selected = metrics::requested(sweep);
+    for column in metrics::mechanisms(sweep) {
         if selected.iter().all(|known| known.query() != column.query()) {
             selected.push(column);
         }
@@ -51,7 +51,7 @@ pub(super) fn write_tables(out: &mut String, sweep: &SweepSummary, level: Detail
     let mut displayed: Vec<_> = outcomes.all_columns().flat_map(|column| column.queries.clone()).collect();
     let mut columns = Vec::new();
     if level != DetailLevel::Full {
-        columns = metric_columns::second_table(sweep, &displayed);
+        columns = metrics::second_table(sweep, &displayed);
         if !has_custom_table(sweep) && !columns.iter().any(|column| column.is_recovery_time()) {
             outcomes.findings.harms.extend(sync_findings(sweep));
         }
@@ -69,7 +69,7 @@ pub(super) fn write_tables(out: &mut String, sweep: &SweepSummary, level: Detail
     sheet::write(&mut tables[1], &metrics, width);
     write_settle_notes(&mut tables[1], &columns, width);
     let outcomes_differ = !outcomes.columns.is_empty() && outcomes.rows.iter().any(|row| row.setting.is_some());
-    let metrics_differ = columns.iter().any(|column| metric_columns::differs(sweep, column));
+    let metrics_differ = columns.iter().any(|column| metrics::differs(sweep, column));
     if !outcomes_differ && (metrics_differ || outcomes.all_columns().next().is_none()) {
         tables.reverse();
     }
@@ -164,7 +164,7 @@ fn legend_notes(sweep: &SweepSummary, sheet: &Sheet, added: &[&Column], headings
     let texts = candidates.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_string());
     let mut notes: Vec<_> = headings.notes(added).into_iter().chain(texts).collect();
     if added.iter().any(|column| column.is_about_recovery()) {
-        notes.extend(metric_columns::unequal_runs_note(sweep).map(String::from));
+        notes.extend(metrics::unequal_runs_note(sweep).map(String::from));
     }
     notes
 }

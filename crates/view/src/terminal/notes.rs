@@ -3,10 +3,10 @@
 use dynamo_sim_core::cluster::NoticeKind;
 use dynamo_sim_results::summary::SweepSummary;
 
-use super::grid::Grids;
 use super::{RESET, Verbosity, YELLOW, write_notices, write_paragraph};
 use crate::caveats::Caveats;
 use crate::omissions::describe_omissions;
+use crate::outcome_tables::grids::Grids;
 
 /// Writes the doubts, and then the notes. Of the minor notes, the short output has only those on how the scenario was
 /// interpreted.

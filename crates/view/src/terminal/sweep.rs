@@ -8,12 +8,12 @@ use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_results::summary::{SweepSummary, ViolatedStep};
 
-use super::grid::Grids;
 use super::{
     BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, cases, expectations, harms, header, metric_tables, notes,
     recommendation, script, sheet, step_label, write_paragraph,
 };
-use crate::metric_columns::has_custom_table;
+use crate::columns::metrics::has_custom_table;
+use crate::outcome_tables::grids::Grids;
 use crate::outcome_tables::{self, DetailLevel};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.

@@ -125,7 +125,7 @@ pub(super) fn write_for_sweep(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let displayed = DisplayedMetrics { queries, is_declared: crate::metric_columns::has_custom_table(sweep) };
+    let displayed = DisplayedMetrics { queries, is_declared: crate::columns::metrics::has_custom_table(sweep) };
     let notices = sweep.typed_notices();
     let mut entries = Vec::new();
     let mut omitted_count = 0;

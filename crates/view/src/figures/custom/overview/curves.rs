@@ -14,10 +14,10 @@ use dynamo_sim_scenario::show::{DataSource, PlottedQuantity};
 
 use super::ranking::Relevance;
 use crate::cell::cells_agree;
+use crate::columns::metrics::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
 use crate::figures::common::{SERIES_MAX, uppercase_first};
 use crate::figures::metric_labels::QuantityLabels;
 use crate::figures::settings::Settings;
-use crate::metric_columns::{do_failed_writes_explain_sync, second_table, unequal_runs_note};
 use crate::outcome_tables::by_setting::row_outcomes;
 use crate::outcome_tables::measure::{Measure, add_p90, all_measures, class_label};
 use crate::outcome_tables::selection::{MAX_SHOWN_SETTINGS, shown_settings};

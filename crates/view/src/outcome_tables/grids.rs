@@ -19,8 +19,7 @@ use dynamo_sim_results::outcomes::{
 use dynamo_sim_results::summary::{AxisSummary, SettingSummary, SkippedSetting, SweepSummary};
 use dynamo_sim_scenario::sweep::original_axis_name;
 
-use super::harms::{guarantee_caveat, is_ruled_out};
-use super::{Verbosity, display_width, new_table, render_table};
+use super::legend::{guarantee_caveat, is_ruled_out};
 use crate::cell::legend::NEVER;
 use crate::cell::{NO_DATA, cell_text};
 use crate::harm_text::AffectedRuns;
@@ -30,6 +29,8 @@ use crate::outcome_tables::measure::{Measure, THROUGHPUT_HEADING};
 use crate::outcome_tables::selection::MAX_SHOWN_SETTINGS;
 use crate::outcome_tables::{legend, peer_timeouts};
 use crate::percentile::{p999_hint, stat_label};
+use crate::terminal::{Verbosity, new_table, render_table};
+use textwrap::core::display_width;
 
 /// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
@@ -39,7 +40,7 @@ const AFTER_UNCHANGED_NOTE: &str = "\"after\" phase: no problems seen, P50 and P
 
 /// The grids of a sweep.
 #[derive(Clone)]
-pub(super) struct Grids<'a> {
+pub(crate) struct Grids<'a> {
     sweep: &'a SweepSummary,
     r: &'a AxisSummary,
     w: &'a AxisSummary,
@@ -63,7 +64,7 @@ impl<'a> Grids<'a> {
     /// Builds the grids, or returns `None` if a table should be used instead. Grids are used if R and W each take every
     /// value from 1 to N, or if a table would be long. They must fit in `width` columns, and cannot show client groups,
     /// deletes or multi-gets.
-    pub(super) fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
+    pub(crate) fn from_sweep(sweep: &'a SweepSummary, width: usize) -> Option<Grids<'a>> {
         let r = quorum_axis(sweep, Quorum::R)?;
         let w = quorum_axis(sweep, Quorum::W)?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
@@ -116,12 +117,12 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns whether every setting has a cell.
-    pub(super) fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
     }
 
     /// Returns whether an axis varies something other than N, R and W.
-    pub(super) fn has_other_axes(&self) -> bool {
+    pub(crate) fn has_other_axes(&self) -> bool {
         let n = quorum_axis(self.sweep, Quorum::N);
         self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
     }
@@ -135,7 +136,7 @@ impl<'a> Grids<'a> {
     }
 
     /// Returns whether a combination was skipped because its R or W exceeds N.
-    pub(super) fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
+    pub(crate) fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
         let count = |axis: &AxisSummary| skipped.values.get(&axis.name)?.parse::<u32>().ok();
         let neighbor = self
             .sweep
@@ -146,12 +147,12 @@ impl<'a> Grids<'a> {
     }
 
     /// Renders all grids, without styles.
-    pub(super) fn render(&self) -> String {
+    pub(crate) fn render(&self) -> String {
         self.panels.iter().map(|panel| self.render_panel(panel)).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns the legend's phrases.
-    pub(super) fn legend(&self, verbosity: Verbosity) -> Vec<String> {
+    pub(crate) fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
         let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.covers_all_clients()).collect();
         let mut phrases = Vec::new();

@@ -8,15 +8,15 @@ use dynamo_sim_results::outcomes::windows;
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{Average, Column};
 
-use super::{NO_BREAK_SPACE, wrap_text};
 use crate::percentile::{Percentile, WITH_FAILURES};
 use crate::scope_labels::{describe_filters, describe_scope};
+use crate::terminal::{NO_BREAK_SPACE, wrap_text};
 
 /// A heading is wrapped at about this many columns.
 const WRAP_WIDTH: usize = 19;
 const POOLED: &str = "pooled";
 
-pub(super) struct Headings<'a> {
+pub(crate) struct Headings<'a> {
     sweep: &'a SweepSummary,
     /// The statistic named in the note. Columns with a different one say so. `None` for single runs.
     default_statistic: Option<&'static str>,
@@ -37,7 +37,7 @@ fn statistic_name(column: &Column) -> &'static str {
 
 impl<'a> Headings<'a> {
     /// Selects the default statistic. `has_outcomes` means that the table has additional, pooled columns.
-    pub(super) fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
+    pub(crate) fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
         let count = |name: &&str| columns.iter().filter(|column| statistic_name(column) == *name).count();
         let most_common = columns.iter().rev().map(|column| statistic_name(column)).max_by_key(count);
         let default_statistic = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most_common };
@@ -46,7 +46,7 @@ impl<'a> Headings<'a> {
     }
 
     /// Returns a heading's lines: label and unit, window or clients, and the statistic unless the note names it.
-    pub(super) fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
+    pub(crate) fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
         let mut qualifier = match (
             self.default_statistic.filter(|default_statistic| *default_statistic != statistic_name(column)),
@@ -97,7 +97,7 @@ impl<'a> Headings<'a> {
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
-    pub(super) fn notes(&self, columns: &[&Column]) -> Vec<String> {
+    pub(crate) fn notes(&self, columns: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             pluralize(runs, "seed")

@@ -7,20 +7,20 @@ use dynamo_sim_results::outcomes::{ALL_CLIENTS, PUTS, Window, find};
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{Average, Column, is_seen_by_clients};
 
-use super::cell::{are_close, cells_agree};
-use super::percentile::Percentile;
-use super::replicas::load_ends_in_fault;
+use crate::cell::{are_close, cells_agree};
+use crate::percentile::Percentile;
+use crate::replicas::load_ends_in_fault;
 
 /// The maximum number of metrics that get a column although nobody named them.
 const UNNAMED_MAX: usize = 3;
 
 /// Returns whether `show` selects the table's metrics.
-pub(super) fn has_custom_table(sweep: &SweepSummary) -> bool {
+pub(crate) fn has_custom_table(sweep: &SweepSummary) -> bool {
     sweep.has_show && sweep.columns.iter().any(|column| column.asked)
 }
 
 /// Returns the columns from `show`, bounds and `--precision`.
-pub(super) fn requested(sweep: &SweepSummary) -> Vec<&Column> {
+pub(crate) fn requested(sweep: &SweepSummary) -> Vec<&Column> {
     // Early formats have no per-phase histograms, so their stored columns hold the only latencies.
     let mut operations = sweep.outcomes.iter().flat_map(|outcome| &outcome.operations);
     let lacks_latencies = operations.all(|operations| operations.latencies_ms.is_empty());
@@ -39,7 +39,7 @@ pub(super) fn requested(sweep: &SweepSummary) -> Vec<&Column> {
 
 /// Returns the columns of the mechanisms that an axis or a step involves, unless `show` replaces them. If a fault lasts
 /// until the load ends, no client sees the recovery, and its time is left to `--details`.
-pub(super) fn mechanisms(sweep: &SweepSummary) -> Vec<&Column> {
+pub(crate) fn mechanisms(sweep: &SweepSummary) -> Vec<&Column> {
     if has_custom_table(sweep) {
         return Vec::new();
     }
@@ -49,7 +49,7 @@ pub(super) fn mechanisms(sweep: &SweepSummary) -> Vec<&Column> {
 
 /// Returns the columns of the second table: the named metrics, and then the others that differ, with those that clients
 /// see first. `displayed` lists the queries of the first table, which an expectation need not repeat.
-pub(super) fn second_table<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<&'a Column> {
+pub(crate) fn second_table<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<&'a Column> {
     let mut columns = requested(sweep);
     // A script already shows what each of its operations did.
     if sweep.is_script() {
@@ -91,13 +91,13 @@ fn has_query(columns: &[&Column], query: &Query) -> bool {
 }
 
 /// Returns whether a column's values differ between the settings.
-pub(super) fn differs(sweep: &SweepSummary, column: &Column) -> bool {
+pub(crate) fn differs(sweep: &SweepSummary, column: &Column) -> bool {
     !cells_agree(&Vec::from_iter((0..sweep.settings.len()).map(|setting| column.cell(setting))))
 }
 
 /// Returns whether the setting whose replicas were in sync soonest also acknowledged fewer writes during the fault than
 /// the slowest one. A write that fails leaves nothing to sync.
-pub(super) fn do_failed_writes_explain_sync(sweep: &SweepSummary) -> bool {
+pub(crate) fn do_failed_writes_explain_sync(sweep: &SweepSummary) -> bool {
     let Some(column) = sweep.mechanisms.iter().chain(&sweep.columns).find(|column| column.is_recovery_time()) else {
         return false;
     };
@@ -119,7 +119,7 @@ pub(super) fn do_failed_writes_explain_sync(sweep: &SweepSummary) -> bool {
 
 /// Returns a note if one setting was in sync only after the runs of another had ended. A run continues while operations
 /// are in flight, so its length depends on the timeouts.
-pub(super) fn unequal_runs_note(sweep: &SweepSummary) -> Option<&'static str> {
+pub(crate) fn unequal_runs_note(sweep: &SweepSummary) -> Option<&'static str> {
     let column = sweep.mechanisms.iter().chain(&sweep.columns).find(|column| column.is_recovery_time())?;
     let cells: Vec<_> = (0..sweep.settings.len()).map(|setting| column.cell(setting)).collect();
     let longest_finished = cells.iter().filter_map(|cell| cell.value.ok()).reduce(f64::max)?;

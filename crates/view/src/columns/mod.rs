@@ -1,0 +1,3 @@
+//! Chooses what the views of a sweep show.
+
+pub(crate) mod metrics;

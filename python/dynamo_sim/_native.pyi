@@ -31,7 +31,7 @@ def replay(
 def schema() -> str: ...
 def drawings(
     directory: str,
-    choice: str | tuple[list[str], str | None, str | None, bool, str | None, list[tuple[str, str]]] | None,
+    choice: str | tuple[list[str], str | None, str | None, bool, str | None, list[tuple[str, str]], bool] | None,
     only: list[tuple[str, str]],
     percentile: str | None,
     window: str | None,

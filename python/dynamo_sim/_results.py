@@ -23,7 +23,7 @@ from ._policies import Code
 from ._screen import plain
 from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
 
-_Choice = str | tuple[list[str], str | None, str | None, bool, str | None, list[tuple[str, str]]]
+_Choice = str | tuple[list[str], str | None, str | None, bool, str | None, list[tuple[str, str]], bool]
 
 
 class Result:
@@ -124,16 +124,17 @@ class Result:
         tail: bool = False,
         kind: str | None = None,
         baseline: Where | None = None,
+        intervals: bool = True,
     ) -> Figure:
         """One figure by its name, or of `y`, which may be a list over time and for distributions, bars and tables.
 
         The options are those of `dynamo-sim plot`.
         """
-        if name is not None and (y, x, by, tail, kind, baseline) == (None, None, None, False, None, None):
+        if name is not None and (y, x, by, tail, kind, baseline, intervals) == (None, None, None, False, None, None, True):
             return self._figure(name, where, percentile, window, medians)
         if name is None and (y is not None or kind == "table"):
             numbers = [y] if isinstance(y, str) else list(y or [])
-            return self._figure((numbers, x, by, tail, kind, pairs(baseline)), where, percentile, window, medians)
+            return self._figure((numbers, x, by, tail, kind, pairs(baseline), intervals), where, percentile, window, medians)
         raise ValueError("specify either a figure name, or `y` with its options")
 
     def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None, medians: bool) -> Figure:

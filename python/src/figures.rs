@@ -89,7 +89,7 @@ impl Drawing {
 #[derive(FromPyObject)]
 pub enum FigureSelector {
     Named(String),
-    Metric(Vec<String>, Option<String>, Option<String>, bool, Option<String>, Vec<(String, String)>),
+    Metric(Vec<String>, Option<String>, Option<String>, bool, Option<String>, Vec<(String, String)>, bool),
 }
 
 /// Builds the selected figures for the results in a directory, or all figures if `choice` is `None`.
@@ -107,7 +107,8 @@ pub fn drawings(
     let choice = match choice {
         None => FigureChoice::All,
         Some(FigureSelector::Named(name)) => FigureChoice::Named(vec![name]),
-        Some(FigureSelector::Metric(y, x, by, tail, kind, baseline)) => {
+        Some(FigureSelector::Metric(y, x, by, tail, kind, baseline, has_intervals)) => {
+            scope.no_intervals = !has_intervals;
             scope.tail = tail;
             scope.kind = kind;
             scope.baseline = baseline;

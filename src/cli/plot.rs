@@ -63,6 +63,9 @@ pub(super) struct PlotArguments {
     /// Plot the median across runs instead of combining their samples or averaging them
     #[arg(long)]
     medians: bool,
+    /// Omit the intervals from a table
+    #[arg(long)]
+    no_intervals: bool,
     /// Replace the title of a single figure
     #[arg(long, value_name = "TEXT")]
     title: Option<String>,
@@ -132,6 +135,7 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, CliError> {
         percentile: arguments.percentile.clone(),
         window: arguments.window.clone(),
         medians: arguments.medians,
+        no_intervals: arguments.no_intervals,
         tail: arguments.tail,
         by: by.clone(),
         kind: arguments.kind.clone(),

@@ -25,7 +25,7 @@ fn small_client_group_is_shown_if_settings_differ_for_it() {
         { "name": "many", "location": "region:east", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } },
         { "name": "few", "location": "region:west", "arrival": { "open": { "rate": "5/s" } }, "mix": { "get": 1 } } ],
       "sweep": { "seeds": 1, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2] }] } }"#;
-    folder(&[("x.json", scenario)]).assert_exit("sweep x.json", 0, &["few 2 –", "few 82 –"]);
+    folder(&[("x.json", scenario)]).assert_exit("sweep x.json", 0, &["`few`, with N=3 R=2 W=2: get P50 is 82 ms"]);
 }
 
 /// Under a strict quorum, exactly one side of the partition can serve each key, so the two sides' failure rates add up
@@ -34,12 +34,11 @@ fn small_client_group_is_shown_if_settings_differ_for_it() {
 #[ignore = "slow"]
 fn failures_on_both_sides_of_partition_are_shown() {
     let place = copy_fixtures(&["headlines"]);
-    let expected = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
-    place.assert_exit("sweep a1.json --seeds 1 -o out", 0, &expected);
+    place.assert_exit("sweep a1.json --seeds 1 -o out", 0, &["small 61.7% 61.9%", "large 36.9% 38%", "violations"]);
     let summary = place.json("out/summary.json");
-    let [small, large] = ["of small", "of large"].map(|side| {
-        let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["narrowed"] == side);
-        column.expect("it is there")["cells"][0]["value"].as_f64().expect("a share")
+    let [small, large] = ["small", "large"].map(|side| {
+        let outcome = super::table_parser::outcome(&summary, 0, "all", side);
+        outcome["failed"].as_f64().unwrap() / outcome["count"].as_f64().unwrap()
     });
     assert!(small > large && (small + large - 0.5).abs() < 0.02, "{small} {large}");
 }

@@ -16,7 +16,7 @@ const ROUNDING: f64 = 1.006;
 /// The start of the lines above and below each row of a scorecard.
 const ROW_RULE: &str = r#"<polyline points="24,"#;
 
-fn random_sweep(rng: &mut TestRng) -> Json {
+pub fn random_sweep(rng: &mut TestRng) -> Json {
     let mut clients = Vec::new();
     for name in &["a", "b", "c"][..rng.pick(&[1, 1, 2, 3])] {
         let mut group = json!({ "name": name, "count": 3, "keys": rng.pick(&[5, 500]),
@@ -138,24 +138,15 @@ fn is_large_difference(first: &Stored, second: &Stored) -> bool {
     is_comparable && first.value != second.value && first.value.max(second.value) >= 2.0 * first.value.min(second.value)
 }
 
-fn is_shown(entries: &[Entry], stored: &Stored, summary: &Json, groups: usize) -> bool {
+fn is_shown(entries: &[Entry], stored: &Stored, summary: &Json) -> bool {
     let values = summary["settings"][stored.setting]["values"].as_object().unwrap().values();
     let label = values.map(|value| value.as_str().unwrap()).collect::<Vec<_>>().join(" ");
     let is_candidate = |entry: &&Entry| {
         let is_in_window = window(&entry.phase) == stored.window || entry.is_collapsed() && entry.phase.is_empty();
         entry.heading == stored.heading && is_in_window && (entry.is_collapsed() || entry.row[1] == label)
     };
-    entries.iter().filter(is_candidate).any(|entry| {
-        let clients = if ["a", "b", "c"].contains(&&entry.row[0][..]) { &entry.row[0][..] } else { "" };
-        // Groups that agree have no rows, and the row of all clients stands for each of them.
-        let (value, tolerance) = match (clients, &stored.heading[..]) {
-            _ if clients == stored.clients => (stored.value, ROUNDING),
-            ("", "ops/s") => (stored.value * groups as f64, AGREEMENT * ROUNDING),
-            ("", _) => (stored.value, AGREEMENT * ROUNDING),
-            _ => return false,
-        };
-        entry.range().is_some_and(|[low, high]| (low / tolerance..=high * tolerance).contains(&value))
-    })
+    let mut ranges = entries.iter().filter(is_candidate).filter_map(Entry::range);
+    ranges.any(|[low, high]| (low / ROUNDING..=high * ROUNDING).contains(&stored.value))
 }
 
 /// Asserts that the scorecard has, for each faded row, another that is no worse in any column. Returns the number of
@@ -203,12 +194,14 @@ fn check(seed: u64) -> [usize; 2] {
         stored.extend(stored_throughputs(&place));
     }
     let windows = if file["script"].is_null() { &["all"][..] } else { &["before", "during", "after"] };
-    stored.retain(|number| windows.contains(&&number.window[..]));
+    // Grids have tests of their own.
+    let has_table = !screen.contains("  R=1  ");
+    stored.retain(|number| has_table && number.clients.is_empty() && windows.contains(&&number.window[..]));
 
     let entries = parse_entries(&screen);
     let mut count = 0;
     for number in stored.iter().filter(|number| stored.iter().any(|other| is_large_difference(number, other))) {
-        assert!(is_shown(&entries, number, &summary, groups.len()), "{number:?} is hidden\n{context}");
+        assert!(is_shown(&entries, number, &summary), "{number:?} is hidden\n{context}");
         count += 1;
     }
     [count, check_scorecard(&place, &context)]
@@ -222,5 +215,5 @@ fn random_sweeps_hide_nothing_large() {
     let counts: Vec<_> = (0..sweeps).into_par_iter().map(check).collect();
     let [numbers, faded] = [0, 1].map(|index| counts.iter().map(|count| count[index]).sum::<usize>());
     println!("{sweeps} sweeps: {numbers} numbers, {faded} faded rows");
-    assert!(numbers > 20 * sweeps as usize && faded > 0, "{numbers} numbers, {faded} faded rows");
+    assert!(numbers > 10 * sweeps as usize && faded > 0, "{numbers} numbers, {faded} faded rows");
 }

@@ -108,7 +108,7 @@ fn summary_keeps_with_failures_columns_when_nothing_fails() {
     assert!(!place.run_ok("sweep grey.json --seeds 1 -o out").contains("with failures"));
     let summary = place.json("out/summary.json");
     let [all, successes] = ["get.latency.p99", "get.latency_ok.p99"].map(|metric| {
-        let mut columns = summary["columns"].as_array().expect("a list").iter();
+        let mut columns = summary["tail_latencies"].as_array().expect("a list").iter();
         &columns.find(|column| column["of"] == metric && column["narrowed"] == "in before").expect(metric)["cells"]
     });
     assert_eq!(all, successes, "nothing fails");

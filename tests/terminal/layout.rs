@@ -38,12 +38,12 @@ fn flapping_node_latency_appears_in_output_and_first_figure() {
 /// The node that is down owns three fifths of the keys.
 #[test]
 fn outage_is_not_averaged_with_later_healthy_phase() {
-    let screen = inputs().run_ok("sweep one-down.json --seeds 1");
-    for (row, fails, works) in [("1 3", "failed puts", "failed gets"), ("3 1", "failed gets", "failed puts")] {
+    let screen = inputs().run_ok("sweep one-down.json --seeds 1 --details");
+    for (row, fails, works) in [("1 1 3", "failed puts", "failed gets"), ("2 3 1", "failed gets", "failed puts")] {
         assert!((cell(&screen, row, "n2 down", fails).number().unwrap() - 0.6).abs() < 0.07, "{screen}");
         assert_eq!(cell(&screen, row, "n2 down", works).text, "0");
     }
-    assert!(cell(&screen, "1 1", "after", "stale reads").number() > Some(0.0), "{screen}");
+    assert!(cell(&screen, "0 1 1", "after", "stale reads").number() > Some(0.0), "{screen}");
 }
 
 #[test]
@@ -138,12 +138,12 @@ fn write_forwarded_across_regions_gets_warning() {
 }
 
 #[test]
-fn columns_that_do_not_fit_grid_get_table() {
+fn deletes_get_a_margin_in_grids() {
     let file = r#"{ "version": 2, "duration": "6s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
         "clients": [ { "rate": "100/s", "mix": { "get": 0.5, "delete": 0.5 } } ],
         "script": [ { "at": "2s", "crash": "n2" } ], "sweep": { "axes": { "r": [1, 2, 3], "w": [1, 2, 3] } } }"#;
     let screen = folder(&[("s.json", file)]).run_ok("sweep s.json");
-    assert_eq!(cell(&screen, "1 3", "n2 down", "failed deletes").number(), Some(1.0), "{screen}");
+    assert_eq!(super::rows(&screen, "delete P50")[1][2], "100% fail", "{screen}");
 }
 
 #[test]

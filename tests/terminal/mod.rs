@@ -2,6 +2,7 @@
 
 mod edge_statements;
 mod fault_windows;
+mod four_views;
 mod harm_causes;
 mod header;
 mod headline_metrics;
@@ -20,6 +21,7 @@ mod statistical_claims;
 mod suggested_commands;
 mod sweep_columns;
 mod sweep_order;
+pub mod sweep_screen;
 mod sweep_table;
 mod table_parser;
 mod tail_warnings;

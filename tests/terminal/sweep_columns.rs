@@ -57,7 +57,8 @@ fn each_mechanism_field_gets_column_for_affected_metric() {
             }
             None => {
                 let (summary, label) = (place.json("out/summary.json"), Metric::from_path(metric).unwrap().label());
-                let mut columns = summary["mechanisms"].as_array().into_iter().flatten();
+                let mut columns =
+                    ["mechanisms", "varying"].into_iter().filter_map(|key| summary[key].as_array()).flatten();
                 columns.any(|entry| entry["of"] == metric && entry["cells"][0] != entry["cells"][1])
                     && label.split(' ').all(|word| screen.contains(word))
             }
@@ -118,8 +119,8 @@ fn sweep_table_shows_differing_and_requested_metrics() {
     let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
     folder.assert_exit(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
     let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
-    for metric in ["anti_entropy.total.bytes", "get.count"] {
-        let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
+    for (key, metric) in [("mechanisms", "anti_entropy.total.bytes"), ("columns", "get.count")] {
+        let column = summary[key].as_array().expect("a list").iter().find(|column| column["of"] == metric);
         let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
         assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");
     }

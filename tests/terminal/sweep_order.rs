@@ -28,10 +28,10 @@ fn varied_mechanism_is_the_first_column_of_the_second_table() {
 }
 
 #[test]
-fn second_table_comes_first_only_if_it_has_the_only_differences() {
+fn named_metrics_come_first_whether_or_not_they_differ() {
     let folder = inputs();
     let output = folder.run_ok("sweep constant.json --axis network.client=1ms,2ms --show get.success");
-    assert_eq!(rows(&output, "2ms"), [["6"], ["100%"]], "{output}");
+    assert_eq!(rows(&output, "2ms"), [["100%"], ["6"]], "{output}");
 
     let output = folder.run_ok("sweep constant.json --axis duration=1s,2s --show get.count");
     let [metrics, outcomes] = ["number of gets", "all 2 settings: get P50 4"].map(|text| output.find(text));
@@ -85,7 +85,7 @@ fn per_run_verdicts_move_to_details_if_table_has_them() {
     let folder = inputs();
     folder.run("sweep constant.json --seeds 5 --axis network.client=1ms,2ms --require get.latency.p50<5ms -o out");
     let output = folder.run_ok("report out --text");
-    assert_eq!([&rows(&output, "✓  1ms")[1], &rows(&output, "✗  2ms")[1]], [&["4"], &["6"]], "{output}");
+    assert_eq!([&rows(&output, "✓  1ms")[0], &rows(&output, "✗  2ms")[0]], [&["4"], &["6"]], "{output}");
     assert!(!output.contains("per-run verdicts"), "{output}");
     assert!(folder.run_ok("report out --text --details").contains("per-run verdicts"));
 }

@@ -41,13 +41,15 @@ fn phase_in_which_settings_agree_is_one_row() {
 }
 
 #[test]
-fn groups_have_rows_only_in_phases_in_which_they_differ() {
+fn groups_have_rows_only_in_the_details() {
     let two_groups = CONSTANT.replace("} }] }", r#"} }, { "name": "b", "rate": "100/s", "mix": { "get": 1 } }] }"#);
-    let screen = folder(&[("s.json", &two_groups)]).run_ok(&format!("sweep s.json {SLOW_LINK} --axis r=1,2"));
-    let mut medians = parse_entries(&screen);
-    medians.retain(|entry| entry.heading == "get P50" && entry.row[0] == "a");
-    let medians: Vec<_> = medians.iter().map(|entry| (&entry.phase[..], &entry.text[..])).collect();
-    assert_eq!(medians, [("during", "12"), ("during", "14")], "{screen}");
+    let place = folder(&[("s.json", &two_groups)]);
+    let medians = |option: &str| {
+        let mut medians = parse_entries(&place.run_ok(&format!("sweep s.json {SLOW_LINK} --axis r=1,2 {option}")));
+        medians.retain(|entry| entry.heading == "get P50" && entry.row[0] == "a" && entry.phase == "during");
+        Vec::from_iter(medians.into_iter().map(|entry| entry.text))
+    };
+    assert_eq!([medians(""), medians("--details")], [vec![], vec!["12", "14"]]);
 }
 
 /// Two clients complete an operation each in 2 ms or in 4 ms.
@@ -76,7 +78,7 @@ fn only_metrics_that_differ_are_chosen() {
     let screen = place.run_ok("sweep siblings.json --set duration=5s -o out");
     let [one, twenty] = ["1", "20"].map(|count| rows(&screen, count)[0][0].parse::<f64>().expect(&screen));
     assert!(screen.contains("siblings") && one < 1.05 && twenty > 2.0, "{screen}");
-    assert!(!screen.contains("throughput"), "{screen}");
+    assert!(screen.contains("all 3 settings: throughput"), "{screen}");
 }
 
 #[test]
@@ -127,7 +129,7 @@ fn p90_appears_where_p50_and_p99_hide_a_difference() {
 
     place.run_ok("plot out --figure overview --format csv -o .");
     let points = place.table("overview.csv").into_iter();
-    let p90 = points.filter(|point| point["y_label"].contains("P90") && point["series"] == "all clients");
+    let p90 = points.filter(|point| point["y_label"].contains("P90") || point["series"] == "P90");
     assert_eq!(Vec::from_iter(p90.map(|point| point["y"].parse::<f64>().unwrap().round())), [4.0, 44.0]);
     assert!(!place.run_ok("sweep s.json --axis clients.b.rate=20/s,30/s").contains("P90"));
 }

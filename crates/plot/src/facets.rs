@@ -155,6 +155,8 @@ pub struct Dot {
     /// The point. In a grid, its label is drawn only if the point is nearer to another guide than to its own.
     pub point: Point,
     pub is_hollow: bool,
+    /// Whether the marker is struck through.
+    pub is_struck: bool,
     /// The index of the zero band that the dot lies on, if its value is zero.
     pub zero_band: Option<usize>,
     /// The index of the guide that the dot belongs to.

@@ -4,15 +4,12 @@ use crate::axis::APPROXIMATE_MARK;
 use crate::canvas::{Canvas, CanvasPoint, Color, Dashes, SOLID};
 use crate::legend::{LegendEntry, LegendSymbol};
 
-/// How far a cap or an arrowhead reaches to each side of the bar.
+/// How far a cap or an arrowhead reaches to each side of the bar. It is less than the radius of any marker, since a
+/// cap that sticks out looks like an interval in the other direction.
 const HALF_WIDTH: f64 = 3.0;
-/// The half-width of an end that lies under a marker, and must stick out to be seen.
-const COVERED_HALF_WIDTH: f64 = 7.5;
-/// The distance within which a marker covers an end.
-const MARKER_REACH: f64 = 5.0;
 const APPROXIMATE_DASHES: Dashes = (2, 2);
 /// The shape of the cap on an approximate upper end, a tilde, as offsets along the bar and across it.
-const TILDE: [CanvasPoint; 6] = [(-1.0, -4.5), (1.2, -2.9), (1.2, -1.6), (-1.2, 1.6), (-1.2, 2.9), (1.0, 4.5)];
+const TILDE: [CanvasPoint; 6] = [(-1.0, -3.0), (1.0, -2.0), (1.0, -1.1), (-1.0, 1.1), (-1.0, 2.0), (1.0, 3.0)];
 
 const APPROXIMATE_LABEL: &str = "approximate interval";
 const UNBOUNDED_LABEL: &str = "no upper end";
@@ -52,22 +49,10 @@ impl ErrorBar {
     /// rise.
     pub(crate) fn draw(
         self,
-        ends: [CanvasPoint; 2],
+        [low, high]: [CanvasPoint; 2],
         direction: CanvasPoint,
         color: Color,
         width: f64,
-        canvas: &mut dyn Canvas,
-    ) {
-        self.draw_under(&[], ends, direction, (color, width), canvas);
-    }
-
-    /// Draws the bar so that its ends stay visible under markers at these positions.
-    pub(crate) fn draw_under(
-        self,
-        markers: &[CanvasPoint],
-        [low, high]: [CanvasPoint; 2],
-        direction: CanvasPoint,
-        (color, width): (Color, f64),
         canvas: &mut dyn Canvas,
     ) {
         canvas.line(&[low, high], color, width, if self.is_approximate { APPROXIMATE_DASHES } else { SOLID });
@@ -76,12 +61,7 @@ impl ErrorBar {
         let high_outline = end_outline(self.high, self.is_approximate);
         let backwards = (-direction.0, -direction.1);
         for ((x, y), (dx, dy), outline) in [(low, backwards, low_outline), (high, direction, high_outline)] {
-            let is_covered = markers.iter().any(|at| (at.0 - x).abs().max((at.1 - y).abs()) < MARKER_REACH);
-            let stretch = if is_covered { COVERED_HALF_WIDTH / outline[0].1.abs() } else { 1.0 };
-            let place = |&(along, across): &CanvasPoint| {
-                let across = across * stretch;
-                (x + along * dx - across * dy, y + along * dy + across * dx)
-            };
+            let place = |&(along, across): &CanvasPoint| (x + along * dx - across * dy, y + along * dy + across * dx);
             canvas.line(&Vec::from_iter(outline.iter().map(place)), color, width.clamp(0.9, 1.1), SOLID);
         }
     }

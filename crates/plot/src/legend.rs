@@ -28,6 +28,8 @@ pub enum LegendSymbol {
     Hollow,
     /// A filled marker.
     Filled,
+    /// A marker that is struck through.
+    Struck,
     /// A line with its band.
     Band,
     /// A cross.
@@ -98,6 +100,13 @@ pub(crate) fn draw_cross((x, y): CanvasPoint, color: Color, canvas: &mut dyn Can
     canvas.line(&[(x, y - 3.5), (x, y + 3.5)], color, 1.2, SOLID);
 }
 
+/// Strikes through the marker at a point.
+pub(crate) fn draw_strike((x, y): CanvasPoint, canvas: &mut dyn Canvas) {
+    for rise in [-5.5, 5.5] {
+        canvas.line(&[(x - 5.5, y - rise), (x + 5.5, y + rise)], BLACK, 1.0, SOLID);
+    }
+}
+
 /// Draws the entries in rows below `top`, and returns the last baseline.
 pub(crate) fn draw(entries: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
     let (left, right) = (frame.margin, frame.width - frame.margin);
@@ -107,6 +116,7 @@ pub(crate) fn draw(entries: &[LegendEntry], frame: &Frame, top: f64, canvas: &mu
             LegendSymbol::None => 0.0,
             LegendSymbol::Hollow
             | LegendSymbol::Filled
+            | LegendSymbol::Struck
             | LegendSymbol::Cross
             | LegendSymbol::Sample { kind: LineKind::Markers, .. } => 14.0,
             LegendSymbol::Band
@@ -150,6 +160,10 @@ pub(crate) fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y)
         LegendSymbol::PointedBar => draw_pointed_bar((x, y - 8.0), (x + 22.0, y), GRAY.with_alpha(0.55), canvas),
         LegendSymbol::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
         LegendSymbol::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
+        LegendSymbol::Struck => {
+            canvas.mark(middle, 0, true, PAPER, GRAY);
+            draw_strike(middle, canvas);
+        }
         LegendSymbol::Cross => draw_cross(middle, BLACK, canvas),
         LegendSymbol::Reference(index) => draw_reference_line(&line, *index, canvas),
         LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, SOLID),

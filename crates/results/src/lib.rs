@@ -63,7 +63,7 @@ pub use rates::significantly_exceeds;
 pub use region_timelines::{Phase, WorstBucket, worst_buckets};
 pub use reuse::{ReusableRuns, read_digests};
 pub use run_dir::{MANIFEST, Manifest, RunDir, StoredResults, sealed};
-pub use settings_table::{Average, Column, ColumnScope, StoredCell, hide_idle, is_seen_by_clients};
+pub use settings_table::{Average, Column, ColumnScope, StoredCell, hide_idle};
 pub use setup::Setup;
 pub use single_run::SingleRun;
 pub use upgrade::contents::ResurrectionCounting;

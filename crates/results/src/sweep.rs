@@ -233,7 +233,7 @@ impl Sweep<'_> {
             is_answer_hidden: !is_choice_wanted && advice.answer.as_ref().is_some_and(Answer::has_too_few_seeds),
             chooses_its_seeds: advice.sampling == Sampling::Choice || advice.precision.is_some(),
             precision: advice.precision.clone(),
-            columns: settings_table::choose_columns(loaded, self.results, ranked)?,
+            columns: settings_table::named_columns(loaded, self.results, ranked)?,
             violating_runs: violating_runs(summaries),
             figures: loaded.show_config.figures.clone(),
             styles: loaded.show_config.styles.clone(),

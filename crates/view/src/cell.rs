@@ -1,6 +1,5 @@
 //! Formats a statistics [`Cell`] consistently in all views. Each view only supplies its number format.
 
-use dynamo_sim_campaign::harms::unseen_upper_limit;
 use dynamo_sim_campaign::statistics::{Cell, MissingReason, ZeroMeaning};
 use dynamo_sim_core::measure::humanize::{UNFINISHED, pluralize, precise_percent};
 
@@ -14,7 +13,6 @@ pub(super) const UNSEEN: usize = 0;
 pub(super) const GUARANTEED: usize = 1;
 
 /// Legend text for the guaranteed zeros in a table.
-#[cfg(feature = "cli")]
 pub(super) mod legend {
     pub(crate) const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
     pub(crate) const NEVER: &str = "never: cannot occur with this configuration";
@@ -107,17 +105,10 @@ pub(super) fn outlier_seed_range(cell: &Cell, format_number: &dyn Fn(f64) -> Str
     ))
 }
 
-/// Returns a note that a harm that was not seen may still occur, with an upper confidence limit for the fraction of
-/// runs that have it. Of the zeros in `cells` that are not guaranteed, the one with the fewest runs sets the limit.
+/// Returns a note that a harm that was not seen may still occur, with the fewest runs behind such a zero in `cells`.
 pub(super) fn unseen_zeros_note<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> Option<String> {
     let runs =
         |cell: &Cell| if let ZeroMeaning::NotObserved { runs } = cell.zero_meaning()? { Some(runs) } else { None };
-    Some(match cells.into_iter().filter_map(runs).min()? {
-        1 => "None seen: no occurrence in 1 run, which is not a guarantee".into(),
-        runs => format!(
-            "None seen: no occurrence in {}, but up to {} of runs could still be affected (95% confidence)",
-            pluralize(runs, "run"),
-            precise_percent(unseen_upper_limit(runs))
-        ),
-    })
+    let runs = pluralize(cells.into_iter().filter_map(runs).min()?, "run");
+    Some(format!("None seen: no occurrence in {runs}, which is not a guarantee"))
 }

@@ -28,6 +28,7 @@ pub mod playback;
 pub mod predict;
 mod replicas;
 mod scope_labels;
+mod sync_notes;
 pub mod table_files;
 mod tail;
 #[cfg(feature = "cli")]

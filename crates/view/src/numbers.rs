@@ -20,7 +20,6 @@ pub(super) fn format_bytes<T: std::fmt::Display>(bytes: f64, round: fn(f64) -> T
 }
 
 /// Formats the minimum and maximum with two significant digits, as in `57–58`, or as one number if they are equal.
-#[cfg(feature = "cli")]
 pub(super) fn format_range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
     rounded_range(numbers, |value| round_significant(value, 2))
 }

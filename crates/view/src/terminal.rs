@@ -6,6 +6,7 @@ mod cases;
 mod comparison;
 mod expectations;
 mod facts;
+mod grid;
 mod harms;
 mod header;
 mod metric_tables;
@@ -48,7 +49,7 @@ const YELLOW: &str = "\u{1b}[33m";
 pub const RESET: &str = "\u{1b}[0m";
 
 /// A placeholder for a space at which a line must not be wrapped. It is one column wide, and not whitespace.
-pub(super) const NO_BREAK_SPACE: &str = "\u{e000}";
+const NO_BREAK_SPACE: &str = "\u{e000}";
 
 /// The remark for a scenario without expectations.
 const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";
@@ -87,7 +88,7 @@ fn padding(text: &str, width: usize) -> String {
 }
 
 /// Wraps `text` into lines of at most `width` columns.
-pub(super) fn wrap_text(text: &str, width: usize) -> Vec<String> {
+fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
     let mut words = text.split_whitespace().peekable();
     let mut unbroken = Vec::new();

@@ -1,9 +1,12 @@
 //! The terminal's table as data: one row per setting, phase, clients and measure.
 
-use dynamo_sim_campaign::harms::{HarmExt, HarmKind};
+use crate::outcome_tables::measure::Measure;
+use std::collections::BTreeSet;
+
+use dynamo_sim_campaign::harms::{CheckHarmKind, CheckHarmKindExt, HarmExt, HarmKind};
 use dynamo_sim_campaign::statistics::{Cell, MissingReason};
 use dynamo_sim_core::check::Query;
-use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, plain};
+use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat, plain};
 use dynamo_sim_data::to_csv;
 use dynamo_sim_results::lookup::MetricReader;
 use dynamo_sim_results::outcomes::{CLASSES, Outcome, PERCENTILES, Window};
@@ -11,7 +14,8 @@ use dynamo_sim_results::reader::Results;
 use dynamo_sim_results::summary::SweepSummary;
 
 use crate::cell::with_stored_interval;
-use crate::columns::metrics::second_table;
+use crate::columns::Columns;
+use crate::outcome_tables::run_harms;
 
 const COLUMNS: [&str; 9] =
     ["phase", "client", "measure", "value", "low", "high", "approximate", "failure_rate", "operations"];
@@ -38,13 +42,13 @@ pub fn csv(results: &Results) -> Vec<u8> {
             (&sweep.values.outcomes, sweep.values.settings.iter().map(|row| &row.values).collect())
         }
     };
-    let mut rows: Vec<_> = outcomes.iter().flat_map(outcome_rows).collect();
     let numbers = MetricReader::new(results.into());
+    let mut rows = Vec::new();
     if let Results::Sweep(sweep) = results {
-        let displayed: Vec<_> = rows.iter().filter_map(|row| row.query.clone()).collect();
-        rows.extend(whole_run_rows(&sweep.values, &displayed));
+        rows = sweep_rows(&sweep.values, outcomes, &numbers);
         rows.sort_by_key(|row| row.setting);
     } else {
+        rows.extend(outcomes.iter().flat_map(|outcome| outcome_rows(outcome, &[])));
         rows.extend(user_metric_rows(results, &numbers));
     }
 
@@ -58,7 +62,7 @@ pub fn csv(results: &Results) -> Vec<u8> {
     }
     header.extend(COLUMNS.map(String::from));
 
-    let queries = std::collections::BTreeSet::from_iter(rows.iter().filter_map(|row| row.query.clone()));
+    let queries = BTreeSet::from_iter(rows.iter().filter_map(|row| row.query.clone()));
     numbers.preload(queries);
     let mut records = vec![header];
     for row in &rows {
@@ -71,7 +75,8 @@ pub fn csv(results: &Results) -> Vec<u8> {
     to_csv(records)
 }
 
-fn outcome_rows(outcome: &Outcome) -> Vec<Row<'_>> {
+/// Returns the rows of an outcome. P90 and the maximum are among them only if `chosen` has them.
+fn outcome_rows<'a>(outcome: &'a Outcome, chosen: &[Measure]) -> Vec<Row<'a>> {
     let row = |metric: Metric, cell, class: Option<OpClass>| {
         let operations = class.and_then(|class| outcome.operation(class));
         Row {
@@ -112,6 +117,11 @@ fn outcome_rows(outcome: &Outcome) -> Vec<Row<'_>> {
                 rows.push(row(Metric::LatencyOk(op, stat), operations.success_latency(stat), Some(class)));
             }
         }
+        for stat in [Stat::P90, Stat::Max] {
+            if chosen.iter().any(|measure| measure.latency() == Some((class, stat))) {
+                rows.push(row(Measure::Latency(class, stat).metric(), operations.success_latency(stat), Some(class)));
+            }
+        }
     }
     rows
 }
@@ -130,7 +140,7 @@ fn whole_run_row(setting: usize, measure: String, cell: Cell) -> Row<'static> {
     }
 }
 
-/// Returns the rows for the user's metrics of a single run. A sweep has them in its second table.
+/// Returns the rows for the user's metrics of a single run. A sweep has them among its named metrics.
 fn user_metric_rows(run: &Results, numbers: &MetricReader) -> Vec<Row<'static>> {
     let names = run.manifest().user_metrics.keys();
     let metrics = names.filter_map(|name| Metric::from_path(&format!("user.{name}")));
@@ -142,25 +152,34 @@ fn user_metric_rows(run: &Results, numbers: &MetricReader) -> Vec<Row<'static>> 
         .collect()
 }
 
-/// Returns the rows for lost writes and for the columns of the second table.
-fn whole_run_rows<'a>(sweep: &'a SweepSummary, displayed: &[Query]) -> Vec<Row<'a>> {
-    let mut rows = Vec::new();
+/// Returns the rows for the named metrics, the `outcomes`, the harms of whole runs, and the other metrics.
+fn sweep_rows<'a>(sweep: &SweepSummary, outcomes: &'a [Outcome], numbers: &MetricReader) -> Vec<Row<'a>> {
+    let chosen = Columns::choose(sweep);
+    let mut seen: Vec<_> = outcomes.iter().flat_map(|outcome| outcome_rows(outcome, &chosen.measures)).collect();
+    let mut displayed: BTreeSet<_> = seen.iter().filter_map(|row| row.query.clone()).collect();
     for harm in sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites) {
         let lost = whole_run_row(harm.setting, Metric::LostFraction.column(), harm.cell(false));
-        rows.push(Row { operations: Some(harm.operations), ..lost });
+        seen.push(Row { operations: Some(harm.operations), ..lost });
+        displayed.insert(Query { metric: Metric::LostFraction, narrow: Default::default() });
     }
-    for column in second_table(sweep, displayed) {
-        let Some(query) = column.query().filter(|query| !displayed.contains(query)) else { continue };
-        let measure = format!("{} {}", query.metric.column(), column.narrowed).trim_end().to_string();
-        if rows.iter().any(|row| row.measure == measure) {
-            continue;
-        }
-        for setting in 0..sweep.settings.len() {
-            rows.push(Row {
-                query: Some(query.clone()),
-                ..whole_run_row(setting, measure.clone(), column.cell(setting))
-            });
-        }
+
+    let mut metric_rows = |query: Query, cell: &dyn Fn(usize) -> Cell| {
+        let measure = format!("{}{}", query.metric.column(), query.narrow);
+        let row =
+            |setting| Row { query: Some(query.clone()), ..whole_run_row(setting, measure.clone(), cell(setting)) };
+        if displayed.insert(query.clone()) { (0..sweep.settings.len()).map(row).collect() } else { Vec::new() }
+    };
+    let mut rows = Vec::new();
+    for (column, query) in chosen.named.iter().filter_map(|column| Some((column, column.query()?))) {
+        rows.extend(metric_rows(query, &|setting| column.cell(setting)));
+    }
+    rows.extend(seen);
+    for kind in run_harms::seen(sweep).into_iter().filter(|kind| *kind != CheckHarmKind::LostWrites) {
+        let query = Query { metric: kind.declaration().metric.clone(), narrow: Default::default() };
+        rows.extend(metric_rows(query.clone(), &|setting| numbers.cell(&query, setting)));
+    }
+    for column in chosen.others.iter().chain(&chosen.unchanged) {
+        rows.extend(column.query().into_iter().flat_map(|query| metric_rows(query, &|setting| column.cell(setting))));
     }
     rows
 }

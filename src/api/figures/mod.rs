@@ -71,8 +71,10 @@ pub struct FigureScope {
     /// Restricts figures to measurements in this window. Built-in figures that cannot be restricted are omitted.
     pub window: Option<String>,
     /// Whether to plot the median over the runs for every metric, instead of a mean or a value pooled from all runs.
-    /// The standard figures still pool harms and percentiles.
+    /// Built-in figures that pool the runs are omitted.
     pub medians: bool,
+    /// Whether a table of a sweep omits its intervals. Other figures refuse this.
+    pub no_intervals: bool,
     /// Whether a distribution is drawn as its tail rather than as its CDF.
     pub tail: bool,
     /// The dimension that splits a named latency figure into lines: an axis, `region`, `client` or `window`.

@@ -259,11 +259,11 @@ fn figures_to_plot<'a>(
         // Users' scripts expect the files to exist, so pass `true` to include figures that have little data.
         match results.select_figures(choice, scope, true) {
             Ok(mut built) => {
-                let ineffective = results.ineffective_option_notes(&built.figures, options);
+                results.require_percentile_effect(&built.figures, options)?;
                 if *choice == FigureChoice::All && scope.kind.is_none() {
                     results.omit_flat_figures(&mut built, scope)?;
                 }
-                notes.extend([built.notes, built.omitted, ineffective].concat());
+                notes.extend([built.notes, built.omitted].concat());
                 if !built.others.is_empty() {
                     let (directory, names) = (results.directory().display(), built.others.join(", "));
                     notes.push(format!("{directory}: --all or --figure NAME draws more: {names}"));
@@ -286,6 +286,11 @@ fn figures_to_plot<'a>(
         return Err(Error::input(
             "--window: none of the built-in figures for these results can be restricted to a window; use --y to \
              plot a metric",
+        ));
+    }
+    if is_empty && scope.medians && choice.is_unnamed() && selected.iter().any(|(results, _)| results.is_sweep()) {
+        return Err(Error::input(
+            "--medians: the built-in figures for these results pool the runs; use --y to plot a metric",
         ));
     }
     if (!scope.only.is_empty() || scope.percentile.is_some() || scope.medians)
@@ -326,7 +331,7 @@ impl Results {
             notes.extend(self.oversize_notes(drawn, options));
         }
         notes.extend(tables.omissions());
-        if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {
+        if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all" || self.has_phases()) {
             let mut absent = figures::names(tables);
             absent.retain(|name| {
                 BuiltIn::refuses_window(name) && !name.starts_with("latency") && !name.starts_with("fault-")
@@ -339,24 +344,20 @@ impl Results {
         Ok(notes.iter().map(|note| format!("{}: {note}", self.directory().display())).collect())
     }
 
-    /// Returns a note for each of `--percentile` and `--medians` that changes none of the drawn figures.
-    fn ineffective_option_notes(&self, drawn: &[Figure], options: &PlotOptions) -> Vec<String> {
-        let scope = &options.scope;
-        let other =
-            scope.percentile.as_ref().map(|requested| if requested.contains("50") { "99" } else { "50" }.into());
-        let variants = [
-            ("--percentile", FigureScope { percentile: other, ..scope.clone() }),
-            ("--medians", FigureScope { medians: false, ..scope.clone() }),
-        ];
-        let has_no_effect = |other: &FigureScope| {
-            let Ok(others) = self.select_figures(&options.figures, other, true) else { return false };
-            others.figures.iter().map(|figure| &figure.drawing).eq(drawn.iter().map(|figure| &figure.drawing))
+    /// Fails if `--percentile` changes none of the drawn figures of a sweep.
+    fn require_percentile_effect(&self, drawn: &[Figure], options: &PlotOptions) -> Result<(), Error> {
+        let Some(requested) = options.scope.percentile.as_ref().filter(|_| self.is_sweep() && !drawn.is_empty()) else {
+            return Ok(());
         };
-        let ineffective =
-            variants.iter().filter(|(_, other)| other != scope && !drawn.is_empty() && has_no_effect(other));
-        ineffective
-            .map(|(option, _)| format!("{}: {option} has no effect on these figures", self.directory().display()))
-            .collect()
+        let percentile = Some(if requested.contains("50") { "99" } else { "50" }.into());
+        let others = self.select_figures(&options.figures, &FigureScope { percentile, ..options.scope.clone() }, true);
+        let is_same = |figures: &[Figure]| {
+            figures.iter().map(|figure| &figure.drawing).eq(drawn.iter().map(|figure| &figure.drawing))
+        };
+        if others.is_ok_and(|others| is_same(&others.figures)) {
+            return Err(Error::input("--percentile has no effect on these figures; omit it"));
+        }
+        Ok(())
     }
 }
 

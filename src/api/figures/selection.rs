@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use dynamo_sim_data::InputError;
 use dynamo_sim_plot::Drawing;
+use dynamo_sim_results::outcomes::Window;
 use dynamo_sim_results::reader;
 use dynamo_sim_results::summary::{SettingSummary, Summary};
 use dynamo_sim_scenario::show::{
@@ -61,16 +62,20 @@ impl Results {
         scope: &FigureScope,
         includes_sparse: bool,
     ) -> Result<SelectedFigures, Error> {
-        let FigureScope { only, percentile, window, medians, tail, by, kind, baseline } = scope.clone();
+        let FigureScope { only, percentile, window, medians, no_intervals, tail, by, kind, baseline } = scope.clone();
+        let is_built_in =
+            kind.is_none() && !matches!(choice, FigureChoice::Metric { .. } | FigureChoice::Metrics { .. });
         let mut options = FigureOptions {
             only,
             percentile,
             medians,
+            no_intervals,
             tail,
             by,
             kind,
             baseline,
-            window: window.filter(|name| name != "all"),
+            // A custom figure covers the whole run anyway.
+            window: window.filter(|name| name != "all" || self.has_phases() && is_built_in),
             ..FigureOptions::default()
         };
         let mut selected = SelectedFigures::default();
@@ -123,6 +128,11 @@ impl Results {
         Ok(selected)
     }
 
+    /// Returns whether these are the results of a sweep whose built-in figures distinguish the phases of a fault.
+    pub(super) fn has_phases(&self) -> bool {
+        matches!(&self.summary, Summary::Sweep(sweep) if sweep.outcomes.iter().any(|row| row.window != Window::Whole))
+    }
+
     /// Builds the figures of `show`, followed by the few built-in ones that answer a sweep's question.
     fn main_figures(&self, options: &FigureOptions, includes_sparse: bool) -> Result<SelectedFigures, Error> {
         let mut selected = self.named_figures(None, options, includes_sparse)?;
@@ -133,12 +143,7 @@ impl Results {
 
         let main = figures::main_figures(sweep, &request, &drawings);
         selected.figures.extend(main.iter().map(|index| built_in[*index].clone()));
-        for (index, is_useful) in figures::has_something_to_show(sweep, &request, &drawings).into_iter().enumerate() {
-            let name = figures::kind_name(built_in[index].name()).to_string();
-            if is_useful && !main.contains(&index) && !selected.others.contains(&name) {
-                selected.others.push(name);
-            }
-        }
+        selected.others = figures::other_figures(sweep, &request, &drawings, &main);
         Ok(selected)
     }
 
@@ -235,7 +240,8 @@ impl Results {
             options.only.extend(scope.only.clone());
             options.percentile = scope.percentile.clone().or(options.percentile);
             options.medians |= scope.medians;
-            options.name.extend(scope.window.iter().map(|window| format!("-in-{window}")));
+            options.no_intervals |= scope.no_intervals;
+            options.name += &name_suffix(None, scope.window.as_deref());
             options.window = scope.window.clone().or(options.window);
             match self.build_configured_figure(&options, &mut selected.notes) {
                 Ok(figures) => selected.figures.extend(figures),
@@ -295,12 +301,17 @@ impl Results {
         includes_sparse: bool,
     ) -> Result<Vec<Drawing>, Error> {
         let request = self.figure_request(options, includes_sparse)?;
-        let unwindowed =
-            names.into_iter().flatten().find(|name| options.window.is_some() && BuiltIn::refuses_window(name));
+        let is_pooled = |name: &&String| BuiltIn::from_name(name).is_some_and(|figure| !figures::has_medians(figure));
+        if let Some(name) = names.into_iter().flatten().find(is_pooled).filter(|_| options.medians && self.is_sweep()) {
+            let error = InputError::new(format!("`{name}` pools the runs, so it has no medians")).field("--medians");
+            return Err(error.hint("plot a metric with --y").into());
+        }
+        let window = options.window.clone().filter(|name| name != "all" || self.has_phases());
+        let unwindowed = names.into_iter().flatten().find(|name| window.is_some() && BuiltIn::refuses_window(name));
         if let Some(name) = unwindowed {
             return Err(no_window_error(name).field("--window").into());
         }
-        let mut drawings = match (self.tables()?, &options.window) {
+        let mut drawings = match (self.tables()?, &window) {
             (tables, None) => figures::build_drawings(tables, &request),
             (reader::Results::Run(_), Some(_)) => Vec::new(),
             (reader::Results::Sweep(sweep), Some(window)) => {
@@ -318,9 +329,12 @@ impl Results {
         };
         drawings.retain(is_named);
         for drawing in &mut drawings {
-            drawing.name_mut().extend(options.window.iter().map(|name| format!("-in-{name}")));
+            *drawing.name_mut() += &name_suffix(None, options.window.as_deref());
         }
-        drawings.splice(..0, self.default_tail_figures(&request, &options.window).into_iter().filter(is_named));
+        drawings.splice(
+            ..0,
+            self.default_tail_figures(&request, &window.filter(|name| name != "all")).into_iter().filter(is_named),
+        );
         Ok(drawings)
     }
 
@@ -344,8 +358,12 @@ impl Results {
             .map(parse_percentile)
             .transpose()
             .map_err(|error| error.field("--percentile"))?;
-        let mut request =
-            Request { filters: options.only.clone(), percentile, includes_sparse, medians: options.medians };
+        let FigureOptions { medians, no_intervals, .. } = *options;
+        if no_intervals && !(self.is_sweep() && matches!(options.kind(), Ok(FigureKind::Table))) {
+            let error = InputError::new("only a table of a sweep can omit its intervals").field("--no-intervals");
+            return Err(error.hint("add --kind table").into());
+        }
+        let mut request = Request { filters: options.only.clone(), percentile, includes_sparse, medians, no_intervals };
         if let Summary::Sweep(sweep) = &self.summary {
             request.resolve(sweep).map_err(|error| self.figure_error(error))?;
         }

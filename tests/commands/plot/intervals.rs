@@ -160,14 +160,14 @@ fn figure_from_show_draws_approximate_and_unbounded_intervals() {
     assert!(counts.all == 3 && counts.approximate > 0 && counts.unbounded > 0, "{counts:?}");
 }
 
-/// The medians differ by milliseconds, and their intervals by microseconds. A marker is under 12 pixels wide.
+/// The medians differ by milliseconds, and their intervals by microseconds. A small marker is 6.4 pixels wide.
 #[test]
-fn interval_narrower_than_its_marker_sticks_out() {
+fn caps_are_shorter_than_their_marker() {
     let folder = queue_sweep("--where order=least_outstanding");
     let (image, _) = draw(&folder, "--y get.latency.p50 --x rate --y-axis linear");
     let is_covered = |bar: &&Bar| !image.is_in_key(bar) && (bar.ends[0].1 - bar.ends[1].1).abs() < 4.0;
     let widths = Vec::from_iter(image.bars.iter().filter(is_covered).map(|bar| bar.cap_width));
-    assert!(!widths.is_empty() && widths.iter().all(|width| *width > 12.0), "{widths:?}");
+    assert!(!widths.is_empty() && widths.iter().all(|width| *width < 6.4), "{widths:?}");
 }
 
 #[test]

@@ -83,9 +83,9 @@ fn partition_gets_six_panels_and_no_copies_or_zeros() {
 fn siblings_precede_internal_counters() {
     let clients = json!({ "count": 1, "keys": 10, "mix": { "update": 1 }, "arrival": "closed" });
     let place = run_sweep(&scenario(clients, json!({ "clients.0.count": [1, 8], "clients.0.keys": [1, 100] })));
-    let first = place.json("out/summary.json")["varying"][0]["of"].clone();
-    assert!(first.as_str().unwrap().starts_with("siblings."), "{first}");
-    assert!(place.run_ok("report out --text").contains("siblings"));
+    let screen = place.run_ok("report out --text");
+    let heading = screen.lines().find(|line| line.contains("siblings")).expect(&screen);
+    assert!(heading.trim_start().starts_with("mean siblings"), "{screen}");
 }
 
 /// Hints are enabled by default, but nothing fails, so none is stored.

@@ -18,6 +18,7 @@ mod consistency_levels;
 mod curves;
 mod design_review;
 mod faults;
+mod first_figures;
 mod intervals;
 mod label_overlap;
 mod latest_results;

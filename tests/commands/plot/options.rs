@@ -16,7 +16,7 @@ fn each_plot_option_changes_figure_or_output() {
     let folder = folder(&[("cut.json", &cut_with(r#""series": ["get.count"]"#)), ("ref.csv", "x,y\n1,0.5\n2,0.6\n")]);
     folder.run_ok("sweep cut.json -o sweep");
     folder.run_ok("run cut.json --where r=2 --seed 1 -o run");
-    let options = "--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
+    let options = "--no-intervals|--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
                    --y-axis 0.2..0.9|--reference ref.csv|--height 200mm|--width 120mm|--font-size 12pt|--no-title|--text|\
                    --kind bars|--baseline r=2|--style r=2=pink|--title T";
     let help = folder.run_ok("plot --help");

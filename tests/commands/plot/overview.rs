@@ -96,7 +96,7 @@ fn overview_of_equal_settings_is_refused_with_a_reason() {
 fn overview_that_exceeds_the_height_does_not_prevent_the_other_figures() {
     let fault = r#"--set script=[{"at":"1s","for":"1s","link":{"from":"client:a","to":"all","slower":11}}]"#;
     let place = sweep(&format!("s.json {fault} --axis network.client=1ms,2ms --axis w=1,2 --seeds 11"));
-    let layout = "--width 84mm --height 80mm --no-title --format svg -o .";
+    let layout = "--width 84mm --height 65mm --no-title --format svg -o .";
     place.assert_exit(&format!("plot out {layout}"), 0, &["scorecard.svg", "overview needs a height"]);
     place.assert_refused(&format!("plot out --figure overview {layout}"), 2, "--height");
 }
@@ -134,7 +134,7 @@ fn interval_beyond_the_axis_is_explained() {
 
 /// Group `b` is cut off for the whole fault, and `a` is not affected.
 #[test]
-fn coupled_quorums_get_an_overview_with_a_line_for_each_group() {
+fn coupled_quorums_get_an_overview_that_names_the_worst_group() {
     let scenario = r#"{ "version": 2, "duration": "3s", "cluster": { "nodes": 3 },
         "network": { "client": "1ms", "within_region": "1ms" },
         "clients": [{ "name": "a", "rate": "200/s" }, { "name": "b", "rate": "200/s", "timeout": "10ms" }],
@@ -146,13 +146,9 @@ fn coupled_quorums_get_an_overview_with_a_line_for_each_group() {
     place.run_ok("sweep s.json --seeds 1 -o out");
     let names = recommended(&place);
     assert!(names[0] == "overview" && names.iter().all(|name| !name.contains("quorums")), "{names:?}");
-    for (group, rate) in [("a", 0.0), ("b", 1.0)] {
-        let mut points = place.table("overview.csv");
-        points.retain(|point| {
-            point["panel"] == "During" && point["y_label"] == "Failed gets" && point["series"] == group
-        });
-        assert_eq!(Vec::from_iter(points.iter().map(|point| point["y"].parse::<f64>().unwrap())), [rate; 2]);
-    }
+    let failed = line(&place, &["During", "Failed", "gets"]);
+    assert!(failed.len() == 2 && failed.iter().all(|[_, rate]| (rate - 0.5).abs() < 0.1), "{failed:?}");
+    place.assert_exit("plot out --figure overview --no-title -o .", 0, &["Worst off is b", "100%"]);
 
     place.run_ok("plot out --figure fault-quorums --format svg --text -o .");
     assert!(!place.read("fault-quorums.svg").contains("this line"));

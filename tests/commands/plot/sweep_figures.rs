@@ -89,7 +89,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     let card = swept.scorecard("scorecard");
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
-    assert!(count_with_terms(&card.notes, &["6 runs", "could still be affected"]) > 0, "{:?}", card.notes);
+    assert!(count_with_terms(&card.notes, &["6 runs", "not a guarantee"]) > 0, "{:?}", card.notes);
 }
 
 /// Returns a shortened sweep over load, whose bound is violated before the cluster collapses.

@@ -108,7 +108,7 @@ fn guaranteed_zero_staleness_is_distinguished_from_none_observed() {
         0,
         &["3 settings"],
     );
-    assert!(!caption.contains("could still be affected"), "{caption}");
+    assert!(!caption.contains("not a guarantee"), "{caption}");
 }
 
 #[test]

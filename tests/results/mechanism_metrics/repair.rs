@@ -92,8 +92,9 @@ fn terminal_and_page_show_the_same_replica_status() {
 fn sync_time_of_a_sweep_covers_acknowledged_writes() {
     let axis = "--set w=3 --axis cluster.replication.quorum=sloppy,strict";
     let run = Run::new(&format!("sweep crash.json --seeds 1 {LIGHT_LOAD} {axis}"));
-    assert_eq!(run.last_cell("acknowledged writes", "strict"), "0 s");
-    assert!(column_values(&run.summary, "mechanisms", "sync.time")[0] > 0.0);
+    let times = column_values(&run.summary, "mechanisms", "sync.time");
+    assert!(times[0] > 0.0 && times[1] == 0.0, "{times:?}");
+    crate::common::assert_line(&run.screen, &["strict", " 0 s"]);
 }
 
 #[test]

@@ -199,7 +199,7 @@ fn pending_hints_are_marked_as_never_drained() {
         "clients": [{ "rate": "200/s", "mix": { "put": 1 } }], "script": [{ "at": "1s", "for": "2s", "crash": "n1" }] }"#;
     let folder = crate::common::folder(&[("s.json", file)]);
     folder.run_ok("sweep s.json -o out --show hints.drain_time");
-    assert_eq!(folder.json("out/summary.json")["columns"][1]["cells"][0]["never"], true);
+    assert_eq!(folder.json("out/summary.json")["columns"][0]["cells"][0]["never"], true);
 }
 
 #[test]

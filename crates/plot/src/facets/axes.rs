@@ -5,6 +5,7 @@ use super::placed::{PANEL_GAP, PlacedPanel};
 use super::{LabelPlacement, LineKind};
 use crate::axis::Tick;
 use crate::canvas::{Align, Canvas, SOLID};
+use crate::figure::NumberFormat;
 use crate::figure::Scale;
 use crate::font::{SMALL, truncate, width, wrapped};
 use crate::group_digits;
@@ -78,8 +79,12 @@ fn swept_ticks(placed: &PlacedPanel) -> Option<Vec<Tick>> {
     let panels = if placed.figure.has_axis_per_panel { placed.figure.panels().collect() } else { vec![placed.panel] };
     let lines = panels.iter().flat_map(|panel| &panel.lines).filter(|line| line.kind != LineKind::Reference);
     let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| placed.x.contains(*x));
-    let mut ticks: Vec<Tick> =
-        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: group_digits(&x.to_string()) }).collect();
+    let text = |x: f64| match placed.figure.x[placed.panel.x_axis_index].form {
+        // Rounding removes the error of the multiplication.
+        NumberFormat::Percent => format!("{}%", (x * 1e12).round() / 1e10),
+        NumberFormat::Plain | NumberFormat::Milliseconds => group_digits(&x.to_string()),
+    };
+    let mut ticks: Vec<Tick> = swept.map(|x| Tick { position: placed.x.to_pixel(x), text: text(x) }).collect();
     ticks.sort_by(|tick, other| tick.position.total_cmp(&other.position));
     ticks.dedup();
     if ticks.iter().any(|tick| tick.text.len() >= 7) {

@@ -76,19 +76,14 @@ pub(super) fn draw_error_bars(placed: &PlacedPanel, line: &Line, canvas: &mut dy
     // In a stack, error bars must stand out from the grid lines that they may lie on.
     let width = if placed.figure.is_stacked { 1.2 } else { 0.8 };
     let mut drawn = Vec::new();
-    let intervals = error_bars(placed.figure, line, placed.plot_area());
-    let mut markers = Vec::new();
-    if !intervals.is_empty() {
-        markers.extend(placed.panel.dots().filter(|dot| placed.is_visible(dot)).map(|dot| placed.dot_position(dot)));
-    }
-    for interval in intervals {
+    for interval in error_bars(placed.figure, line, placed.plot_area()) {
         let ends = end_positions(placed, &interval);
         if line.kind == LineKind::Bars {
             // The light edge keeps the line visible on a dark bar.
             canvas.line(&[placed.bar_tip(interval.dot), ends[0]], PAPER, 2.6, SOLID);
             interval.bar.draw(ends, interval.direction, BLACK, width, canvas);
         } else {
-            interval.bar.draw_under(&markers, ends, interval.direction, (line.color(), width), canvas);
+            interval.bar.draw(ends, interval.direction, line.color(), width, canvas);
         }
         drawn.push(ends.into());
     }

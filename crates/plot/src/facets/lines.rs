@@ -280,6 +280,9 @@ fn draw_marker(placed: &PlacedPanel, line: &Line, index: usize, canvas: &mut dyn
         LineKind::Crosses => legend::draw_cross(at, color, canvas),
         _ => canvas.mark(at, style(line).marker(), is_small, if dot.is_hollow { PAPER } else { color }, color),
     }
+    if dot.is_struck {
+        legend::draw_strike(at, canvas);
+    }
     if has_tooltip {
         canvas.close();
     }

@@ -58,7 +58,7 @@ impl<'a> MetricReader<'a> {
             BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|setting| self.fault_windows(setting)));
         let rates =
             OpClass::ALL.iter().map(|class| class.success_metric()).filter(|rate| sweep.windows.has(&rate.column()));
-        self.preload(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
+        self.preload(rates.flat_map(|rate| windows.iter().map(move |window| in_window(rate.clone(), window))));
     }
 
     /// Returns the fault window in which the success rate `rate` is lowest, with its cell.
@@ -66,7 +66,7 @@ impl<'a> MetricReader<'a> {
         let with_rate = self
             .fault_windows(setting)
             .filter(|window| self.column_cell(&rate.column(), window, setting).value.is_ok());
-        let candidates = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
+        let candidates = with_rate.map(|window| (window, self.cell(&in_window(rate.clone(), window), setting)));
         candidates
             .filter_map(|entry| Some((entry.1.value.ok()?, entry)))
             .min_by(|a, b| a.0.total_cmp(&b.0))

@@ -66,23 +66,27 @@ impl MetricReader<'_> {
     /// Returns a copy of `sweep` with the harms and latencies of one window. It has no verdicts, because those apply to
     /// other time spans.
     pub fn restrict_to_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, LookupError> {
+        let mut sweep = SweepFiles { window: Some(window.into()), ..sweep.clone() };
+        let values = &mut sweep.values;
+        values.answer = None;
+        values.frontier = None;
+        values.columns = Vec::new();
+        if window == "all" {
+            return Ok(sweep);
+        }
+
         self.parts.check_window(window)?;
         let narrow = QueryFilter { window: Some(window.into()), ..QueryFilter::default() };
         let slices = self.collect_slices(
             &figure_metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect::<Vec<_>>(),
         )?;
-        let mut sweep = sweep.clone();
         let mut rows = Vec::new();
-        let values = &mut sweep.values;
         let settings = 0..values.settings.len();
         values.harms =
             settings.clone().flat_map(|index| slices[..2].iter().filter_map(move |slice| slice.harm(index))).collect();
         if values.harms.is_empty() && slices[1].is_stored() {
             return Err(self.not_stored_error(&format!("an operation count for window `{window}`"), "").into());
         }
-        values.answer = None;
-        values.frontier = None;
-        values.columns = Vec::new();
         let cells_by_metric: Vec<_> =
             slices.iter().map(|slice| (&slice.query.metric, slice.cells(ReduceOptions::default()))).collect();
         for setting in settings {
@@ -94,7 +98,6 @@ impl MetricReader<'_> {
             rows.push(cells.into_values().collect());
         }
         sweep.windows = Table::parse(&sweep.path, &to_csv(rows), |_| true)?;
-        sweep.window = Some(window.into());
         Ok(sweep)
     }
 }

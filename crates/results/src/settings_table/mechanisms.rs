@@ -1,5 +1,5 @@
-//! Builds a column for each mechanism that an axis or a script step involves, and for the other metrics that differ
-//! most between the settings.
+//! Builds the columns of the mechanisms that an axis or a script step involves, and of the other metrics that depend on
+//! the setting.
 
 use std::io;
 
@@ -8,16 +8,17 @@ use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, MetricFamily};
 use dynamo_sim_scenario::Loaded;
 
-use super::{Column, requested, varying};
+use super::varying::{axis_path_segments, ratio_beyond_seed_noise};
+use super::{Column, requested};
 
-/// The number of varying metrics that are stored.
-const VARYING_MAX: usize = 3;
+/// The ratio between settings from which a metric is stored although nothing involves it.
+const STORED_RATIO: f64 = 1.05;
 
 pub(crate) struct MetricColumns {
-    /// The column of the ranking metric, then those for the axes, then those for the steps. Mechanisms that were idle
-    /// in every setting are omitted.
+    /// The ranking metric, the main metric of each mechanism that an axis sets, and those of the steps. Mechanisms that
+    /// were idle in every setting are omitted.
     pub mechanisms: Vec<Column>,
-    /// The other metrics that differ most.
+    /// The other metrics that depend on the setting, in the order of their families.
     pub varying: Vec<Column>,
 }
 
@@ -28,50 +29,50 @@ pub(crate) fn metric_columns(
     aggregate: &Aggregate,
     ranked: Option<&Query>,
 ) -> io::Result<MetricColumns> {
-    // The case table already shows recovery.
-    let (families, step_metrics) = if loaded.base.has_cases() {
-        Default::default()
-    } else {
-        (varying::variation_by_family(aggregate)?, find_step_metrics(loaded, aggregate))
-    };
-    let axis_metrics = varying::find_axis_metrics(loaded, &families);
+    // Cases differ in length, and therefore in every count.
+    let measured = if loaded.base.has_cases() { Vec::new() } else { aggregate.metrics() };
+    let axis_fields = axis_path_segments(loaded);
+    let mut members = Vec::new();
+    let mut axis_members = Vec::new();
+    let mut involved = Vec::new();
+    for (family, metrics) in MetricFamily::group_metrics(&measured) {
+        if family.scenario_fields().iter().any(|field| axis_fields.contains(field)) {
+            involved.push(metrics[0].clone());
+            axis_members.extend(metrics.clone());
+        }
+        members.extend(metrics);
+    }
+    if loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.action.disturbs()) {
+        let metrics = [Metric::SyncTime, Metric::SyncKeysBehind, Metric::MovementTime, Metric::MovementReassigned];
+        involved.extend(metrics.into_iter().filter(|metric| measured.contains(metric)));
+    }
+
     let mut queries: Vec<_> = ranked.into_iter().cloned().collect();
-    for metric in axis_metrics.iter().map(|(_, metric)| metric).chain(&step_metrics) {
-        let query = Query { metric: metric.clone(), narrow: QueryFilter::default() };
-        if !queries.contains(&query) {
-            queries.push(query);
-        }
+    for metric in &involved {
+        add_query(&mut queries, metric);
     }
-
     let mechanism_count = queries.len();
-    let involved: Vec<_> = queries.iter().map(|query| query.metric.clone()).collect();
-    for metric in varying::most_varying_metrics(&families, &involved).into_iter().take(VARYING_MAX) {
-        queries.push(Query { metric, narrow: QueryFilter::default() });
-    }
-
-    let mut built = requested::sweep_columns(loaded, &queries, aggregate)?;
-    let varying = built.drain(mechanism_count..).map(|column| Column { asked: false, ..column }).collect();
-    let mut columns = Vec::new();
-    for (query, column) in queries.iter().zip(built) {
-        let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
-        if is_needed || column.has_activity() {
-            let leads = axis_metrics.iter().any(|(family, metric)| match family {
-                // If an axis varies the load or the hardware, latency matters most, so these columns do not come first.
-                MetricFamily::Throughput | MetricFamily::Utilization => false,
-                MetricFamily::Recovery => *metric == query.metric || column.is_about_recovery(),
-                _ => *metric == query.metric,
-            });
-            columns.push(Column { asked: false, leads, ..column });
+    aggregate.for_each_metric_column(&members, |metric, numbers| {
+        if ratio_beyond_seed_noise(metric, numbers) > STORED_RATIO {
+            add_query(&mut queries, metric);
         }
+    })?;
+
+    let mut mechanisms = requested::sweep_columns(loaded, &queries, aggregate)?;
+    for (column, query) in mechanisms.iter_mut().zip(&queries) {
+        column.asked = false;
+        column.leads = axis_members.contains(&query.metric);
     }
-    Ok(MetricColumns { mechanisms: columns, varying })
+    let varying = mechanisms.split_off(mechanism_count);
+    // Without its false alarms, even if there were none, a faster detector looks better in every way.
+    let is_needed = |query: Query| Some(&query) == ranked || query.metric == Metric::SuspicionsHealthy;
+    mechanisms.retain(|column| column.has_activity() || column.query().is_some_and(is_needed));
+    Ok(MetricColumns { mechanisms, varying })
 }
 
-/// Returns the metrics for script steps: recovery after a fault, and data movement after a membership change.
-fn find_step_metrics(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
-    let measured = aggregate.metrics();
-    let steps = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
-    let candidates =
-        [Metric::SyncTime, Metric::SyncKeysBehind, Metric::MovementTime, Metric::MovementReassigned].into_iter();
-    candidates.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
+fn add_query(queries: &mut Vec<Query>, metric: &Metric) {
+    let query = Query { metric: metric.clone(), narrow: QueryFilter::default() };
+    if !queries.contains(&query) {
+        queries.push(query);
+    }
 }

@@ -73,22 +73,6 @@ pub(super) fn sweep_columns(loaded: &Loaded, queries: &[Query], aggregate: &Aggr
     Ok(slices.iter().map(Column::from_slice).collect())
 }
 
-/// For each column that counts work done by nodes, records the part that falls into `settle`, if it is large.
-pub(super) fn record_settle_counts(loaded: &Loaded, columns: &mut [Column], aggregate: &Aggregate) -> io::Result<()> {
-    let has_settle = loaded.name_catalog().has_settle;
-    let continues_in_settle = |query: &Query| {
-        let metric = &query.metric;
-        has_settle && metric.is_additive() && !metric.has_groups() && !metric.is_of_the_whole_run()
-    };
-    let counts = columns.iter_mut().filter(|column| column.narrowed.is_empty());
-    let (queries, counts): (Vec<_>, Vec<_>) =
-        counts.filter_map(|column| Some((column.query().filter(continues_in_settle)?, column))).unzip();
-    for (column, sliced) in counts.into_iter().zip(sweep_columns(loaded, &queries, aggregate)?) {
-        column.in_settle = sliced.in_settle;
-    }
-    Ok(())
-}
-
 pub(crate) fn run_columns(loaded: &Loaded, run: &Record) -> Vec<Column> {
     let mut slices = empty_slices(loaded, &loaded.show_config.columns, 1);
     for slice in &mut slices {

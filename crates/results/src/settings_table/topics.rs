@@ -1,12 +1,13 @@
 //! Finds the mechanisms that were active in a sweep, and the metrics of a topic that deserve a column.
 
+use std::cmp::Ordering;
 use std::io;
 
 use dynamo_sim_campaign::aggregate::Aggregate;
 use dynamo_sim_core::measure::{Kind, LoadKind, Metric, Topic};
 use dynamo_sim_scenario::Loaded;
 
-use super::varying::{MetricVariation, axis_path_segments};
+use super::varying::{axis_path_segments, ratio_beyond_seed_noise};
 use super::{Column, StoredCell};
 
 /// Indicators that a sweep is about a topic, strongest first.
@@ -29,7 +30,7 @@ pub(crate) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Resul
     let mut active = Vec::new();
     aggregate.for_each_metric_column(&metrics, |metric, numbers| {
         if numbers.iter().flatten().any(|number| *number > Some(0.0)) {
-            active.push(MetricVariation::new(metric, numbers));
+            active.push((metric.clone(), ratio_beyond_seed_noise(metric, numbers)));
         }
     })?;
 
@@ -37,14 +38,11 @@ pub(crate) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Resul
     let written_fields = loaded.explicit_cluster_fields();
     let mut topics = Vec::new();
     for &topic in Topic::ALL {
-        let variations: Vec<_> = active.iter().filter(|variation| topic.heading(&variation.metric).is_some()).collect();
+        let variations: Vec<_> = active.iter().filter(|(metric, _)| topic.heading(metric).is_some()).collect();
         if variations.is_empty() {
             continue;
         }
-        let spreads = variations
-            .iter()
-            .filter(|variation| variation.metric.kind() != Kind::Count)
-            .map(|variation| variation.ratio);
+        let spreads = variations.iter().filter(|(metric, _)| metric.kind() != Kind::Count).map(|(_, ratio)| *ratio);
         let relevance = Relevance {
             is_on_axis: axis_fields.iter().any(|field| topic.scenario_fields().contains(field)),
             is_configured: written_fields.iter().any(|field| topic.scenario_fields().contains(&field.as_str())),
@@ -52,7 +50,7 @@ pub(crate) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Resul
         };
         topics.push((topic, relevance));
     }
-    topics.sort_by(|(_, a), (_, b)| b.partial_cmp(a).expect("a spread is a number"));
+    topics.sort_by(|(_, a), (_, b)| b.partial_cmp(a).unwrap_or(Ordering::Equal));
     Ok(topics.iter().map(|(topic, _)| topic.name().into()).collect())
 }
 

@@ -306,7 +306,7 @@ pub struct SweepSummary {
     /// Present if a precision was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub precision: Option<Precision>,
-    /// The `--details` table, starting with the columns that distinguish the settings.
+    /// The metrics that the scenario or the command names, and the failure rates of the worst step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub columns: Vec<Column>,
     /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
@@ -366,8 +366,7 @@ pub struct SweepSummary {
     /// The active topics, most relevant first. Since format 14.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub topics: Vec<String>,
-    /// Up to three metrics besides `mechanisms`: those that differ most between the settings. This and the next
-    /// field exist since format 17.
+    /// The metrics besides `mechanisms` that depend on the setting. This and the next field exist since format 17.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub varying: Vec<Column>,
     /// The column names of the latencies that the frontier also compares during faults.

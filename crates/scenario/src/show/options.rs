@@ -45,6 +45,9 @@ pub struct FigureOptions {
     pub y_axis: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub medians: bool,
+    /// Whether a table omits its intervals. Since format 18.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub no_intervals: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub tail: bool,
     /// The kind of figure, such as `bars`. This field and those below it were added in version 12 of the results
@@ -136,13 +139,18 @@ impl FigureOptions {
             y: to_string_list(&figure.y),
             x: figure.x.clone(),
             by: figure.by.clone(),
-            window: figure.window.as_ref().map(ToString::to_string).filter(|window| window != "all"),
+            window: figure
+                .window
+                .as_ref()
+                .map(ToString::to_string)
+                .filter(|window| window != "all" || figure.figure.is_some()),
             only: to_axis_pairs(&figure.where_),
             percentile: figure.percentile.as_ref().map(|percentile| percentile.label()),
             rename: to_string_list(&figure.rename),
             x_axis: figure.x_axis.clone(),
             y_axis: figure.y_axis.clone(),
             medians: figure.medians == Some(true),
+            no_intervals: figure.no_intervals == Some(true),
             tail: figure.tail == Some(true),
             kind: figure.kind.clone(),
             baseline: to_axis_pairs(&figure.baseline),

@@ -59,6 +59,8 @@ object! {
         y_axis: Option<String>,
         /// Whether points are medians over the runs, regardless of the kind of metric.
         medians: Option<bool>,
+        /// Whether a table of a sweep omits its intervals.
+        no_intervals: Option<bool>,
         /// Whether a distribution is drawn as its tail rather than as its CDF.
         tail: Option<bool>,
         /// `bars`, `heatmap` or `table`. Default: markers and lines.

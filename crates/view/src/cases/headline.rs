@@ -1,10 +1,13 @@
 //! The headline above the table of cases, which describes the worst case and its harms.
 
+use crate::columns::worst_clients::widest_gap;
+use crate::outcome_tables::measure::Measure;
+use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
-use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent};
 use dynamo_sim_data::text::escape_control_chars;
 use dynamo_sim_results::CaseRowExt;
+use dynamo_sim_results::ColumnScope;
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{CaseRow, CaseTable, StaleReads};
 
@@ -36,13 +39,13 @@ pub(crate) fn headline(sweep: &SweepSummary) -> Option<String> {
 /// Describes the window and clients with the highest failure rate. The table aggregates by region, which would hide a
 /// group whose operations all fail.
 fn describe_worst_scope(sweep: &SweepSummary) -> Option<String> {
-    let columns =
-        sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key() && sweep.has_cases());
-    let rates = columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
-    let (max_rate, scope) = rates.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    let gap = widest_gap(sweep, |_| sweep.has_cases()).filter(|gap| gap.measure == Measure::FailedOperations)?;
+    let scope =
+        ColumnScope { clients: Some(gap.worst.clients.clone()), window: gap.worst.window.key().into(), step: None };
+    let max_rate = gap.measure.cell(gap.worst).value.ok()?;
     Some(format!(
         "Counting only operations {}, the highest failure rate of any case is {}.",
-        describe_scope(scope, "`").join(" and "),
+        describe_scope(&scope, "`").join(" and "),
         precise_percent(max_rate)
     ))
 }

@@ -398,7 +398,7 @@ fn wrap_row(label: &str, items: Vec<String>) -> Vec<String> {
 }
 
 fn describe_harm(harm: &CheckHarm) -> String {
-    let fault_free_note = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+    let fault_free_note = if harm.occurs_without_faults() == Some(true) { " even without faults" } else { "" };
     describe_frequency(harm) + fault_free_note
 }
 

@@ -18,20 +18,15 @@ use super::harms::{bar, format_rate};
 use super::settings::{Setting, Settings};
 use super::table_cells::{Latency, failure_mark, table_rows};
 use crate::cell::{GUARANTEED, NO_DATA, ZERO_LABELS, are_close, cell_remarks, cell_text, zero_label_index};
-use crate::columns::metrics::second_table;
-use crate::outcome_tables::by_setting::row_outcomes;
+use crate::columns::measures::{differs, differs_from_before};
+use crate::columns::worst_clients::{Gap, widest_gap};
 use crate::outcome_tables::labels::displayed_fit;
-use crate::outcome_tables::measure::{Measure, all_measures};
+use crate::outcome_tables::measure::Measure;
 use crate::percentile::Percentile;
 use crate::scope_labels::{describe_filters, describe_scope};
 
 /// Beyond this many columns, cells wrap, so only requested metrics are added.
 const COLUMNS_MAX: usize = 8;
-/// A fault changes a latency or throughput if it multiplies or divides it by more than this.
-const FAULT_RATIO: f64 = 1.25;
-/// A phase gets a column for a harm from this rate. Lower ones are usual while clients find the failed or recovered
-/// nodes.
-const PHASE_HARM_RATE: f64 = 0.01;
 
 /// A quantity by which settings are compared, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -126,7 +121,11 @@ impl Criterion {
 /// Builds the columns for the `visible` settings. An upper bound on lost writes or on an uncategorized metric is
 /// omitted as uninformative if its value is zero in all of them.
 pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
-    let builder = Builder { settings, visible, bounds: settings.answer.map_or(&[], |answer| &answer.bounds) };
+    let bounds = settings.answer.map_or(&[][..], |answer| &answer.bounds);
+    // Bounds replace the clients that are worst off, since they say what matters.
+    let has_gap = bounds.is_empty() && settings.files.window.is_none();
+    let is_visible = |number| has_gap && visible.iter().any(|setting| setting.number == number);
+    let builder = Builder { settings, visible, bounds, gap: widest_gap(&settings.files.values, is_visible) };
     let mut criteria = Vec::new();
     for category in CATEGORIES {
         let bounded = builder.bound_criteria(Some(category));
@@ -144,7 +143,7 @@ pub(super) fn build(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion>
         criteria.extend(builder.throughput_criteria());
     }
     if settings.files.window.is_none() {
-        builder.add_second_table(&mut criteria);
+        builder.add_metrics(&mut criteria);
     }
     criteria
 }
@@ -153,6 +152,7 @@ struct Builder<'a> {
     settings: &'a Settings<'a>,
     visible: &'a [&'a Setting<'a>],
     bounds: &'a [Bound],
+    gap: Option<Gap<'a>>,
 }
 
 impl Builder<'_> {
@@ -174,7 +174,9 @@ impl Builder<'_> {
     /// Returns whether the faults change a measure in this phase, in any setting.
     fn is_changed(&self, measure: Measure, phase: Window) -> bool {
         self.settings.files.window.is_none()
-            && self.visible.iter().any(|setting| differs_from_before(setting, measure, phase))
+            && table_rows(self.visible, phase.key())
+                .iter()
+                .any(|row| differs_from_before(&self.settings.files.values.outcomes, row, measure))
     }
 
     /// Returns whether the faults change a latency. Most settings must have enough samples for it, or else the few that
@@ -185,19 +187,14 @@ impl Builder<'_> {
         2 * lacking.count() < self.visible.len() && self.is_changed(Measure::Latency(class, stat), Window::During)
     }
 
-    /// Returns the stored column for the window and clients in which the settings differ most. Bounds replace it, since
-    /// they say what matters.
-    fn largest_difference(&self, category: Category) -> Option<&StoredColumn> {
-        let has_category = |column: &&StoredColumn| match category {
-            Category::Latency(_) => Category::from_column(&column.of.replace("_ok", "")) == Some(category),
-            Category::Harm(kind) => column.of == kind.key(),
-        };
-        let mut columns = self.settings.files.values.columns.iter().filter(|column| column.apart.is_some());
-        columns.find(has_category).filter(|_| self.bounds.is_empty())
+    /// Returns the window and clients that are worst off, if that is by a measure that `is_match` accepts.
+    fn worst_scope(&self, is_match: impl Fn(Measure) -> bool) -> Option<ColumnScope> {
+        let worst = self.gap.as_ref().filter(|gap| is_match(gap.measure))?.worst;
+        Some(ColumnScope { clients: Some(worst.clients.clone()), ..window_scope(worst.window.key()) })
     }
 
     /// Selects one percentile for all columns of these operations. It is the first that the faults change, and otherwise
-    /// that of a bound or of the largest difference.
+    /// that of a bound or of the worst clients, or the highest in which the settings differ.
     fn select_latency(&self, class: OpClass) -> Option<Latency> {
         let window = self.settings.latency_window();
         let rows = table_rows(self.visible, window);
@@ -207,11 +204,15 @@ impl Builder<'_> {
         }
 
         let bounded = self.bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?));
-        let largest = self.largest_difference(Category::Latency(class)).and_then(StoredColumn::query);
-        let preferred = bounded.chain(largest.map(|query| query.metric)).find_map(|metric| {
+        let bounded = bounded.filter_map(|metric| {
             let mut stats = PERCENTILES.into_iter().chain([Stat::P90]);
             stats.find(|&stat| [class.latency_metric(stat), Measure::Latency(class, stat).metric()].contains(&metric))
         });
+
+        let worst = self.gap.as_ref().and_then(|gap| gap.measure.latency()).filter(|(of, _)| *of == class);
+        let lower = PERCENTILES.into_iter().rev().skip_while(|stat| *stat != latency.stat);
+        let differing = lower.filter(|stat| differs(Measure::Latency(class, *stat), &rows));
+        let preferred = bounded.chain(worst.map(|(_, stat)| stat)).chain(differing).next();
 
         let mut stats = Vec::from_iter(preferred.into_iter().chain([Stat::P99, Stat::P999, Stat::P50]));
         // Only the maximum can show a fault that is too short for P99.
@@ -224,8 +225,8 @@ impl Builder<'_> {
         Some(latency)
     }
 
-    /// Builds the columns for the usual latency, the latency during faults if they change it, and the latency where the
-    /// settings differ most. A bound replaces the first if it would be alone.
+    /// Builds the columns for the usual latency, the latency during faults if they change it, and that of the clients
+    /// that are worst off. A bound replaces the first if it would be alone.
     fn latency_criteria(&self, class: OpClass, has_bound: bool) -> Vec<Criterion> {
         let Some(latency) = self.select_latency(class) else { return Vec::new() };
         let category = Category::Latency(class);
@@ -235,12 +236,7 @@ impl Builder<'_> {
         } else if has_bound {
             return Vec::new();
         }
-        if let Some(largest) = self.largest_difference(category).and_then(|column| column.apart.clone())
-            && latency.stored.is_none()
-            && (largest.clients.is_some() || scopes.iter().all(|scope| scope.window != largest.window))
-        {
-            scopes.push(largest);
-        }
+        scopes.extend(self.worst_scope(|measure| measure.latency().is_some_and(|(of, _)| of == class)));
 
         let mut criteria = Vec::new();
         for scope in &scopes {
@@ -259,7 +255,7 @@ impl Builder<'_> {
         criteria
     }
 
-    /// Builds a harm's columns: for whole runs, for the phases in which it rises, and where the settings differ most.
+    /// Builds a harm's columns: for whole runs, for the phases in which it rises, and for the worst clients.
     /// Lost writes get a column only if there are any.
     fn harm_criteria(&self, kind: HarmKind) -> Vec<Criterion> {
         let totals: Vec<_> = self.visible.iter().filter_map(|setting| Some(setting.harm(kind)?.total)).collect();
@@ -280,11 +276,7 @@ impl Builder<'_> {
                 }
             }
         }
-        if let Some(largest) = self.largest_difference(Category::Harm(kind)).and_then(|column| column.apart.clone())
-            && (largest.clients.is_some() || scopes.is_empty())
-        {
-            scopes.push(largest);
-        }
+        scopes.extend(self.worst_scope(|worst| kind != HarmKind::LostWrites && worst == measure));
 
         let title = Category::Harm(kind).title();
         let mut criteria = Vec::new();
@@ -324,17 +316,10 @@ impl Builder<'_> {
         criteria
     }
 
-    /// Adds the columns of the terminal's second table that no category or bound covers.
-    fn add_second_table(&self, criteria: &mut Vec<Criterion>) {
-        let sweep = &self.settings.files.values;
-        let rows = row_outcomes(sweep);
-        let measures = all_measures(&sweep.outcomes, &rows);
-        let displayed: Vec<_> = measures.iter().flat_map(|measure| measure.queries(&rows)).collect();
-
-        for column in second_table(sweep, &displayed) {
-            let Some(query) = column.query() else { continue };
-            let is_covered = displayed.contains(&query)
-                || self.has_bound_on(&query.metric)
+    /// Adds the named and other metrics that no category or bound covers.
+    fn add_metrics(&self, criteria: &mut Vec<Criterion>) {
+        for column in self.settings.columns.metrics() {
+            let is_covered = column.query().is_none_or(|query| self.has_bound_on(&query.metric))
                 || Category::from_column(&column.of).is_some()
                 || Percentile::from_table_column(column).is_some();
             // R, W and N configure no mechanism, and bounds say what matters apart from the recovery.
@@ -344,24 +329,6 @@ impl Builder<'_> {
                 criteria.extend(extra_criterion(self.settings, self.visible, column));
             }
         }
-    }
-}
-
-fn differs_from_before(setting: &Setting, measure: Measure, phase: Window) -> bool {
-    let value = |measure, window: Window| setting.table_value(measure, window.key(), ALL_CLIENTS)?.value.ok();
-    let Some(later) = value(measure, phase) else { return false };
-    match (measure, value(measure, Window::Before)) {
-        (Measure::Stale | Measure::FailedOperations | Measure::Failed(_), before) => {
-            later >= PHASE_HARM_RATE.max(2.0 * before.unwrap_or(0.0))
-        }
-        // Chance moves a maximum much further, and a shorter phase tends to have a lower one.
-        (Measure::Latency(_, Stat::Max), Some(before)) => later > 2.0 * before,
-        (_, Some(before)) => before.max(later) > FAULT_RATIO * before.min(later),
-        // The time before the fault may be too short for this percentile, which cannot exceed the maximum.
-        (Measure::Latency(class, _), None) => {
-            value(Measure::Latency(class, Stat::Max), Window::Before).is_some_and(|max| later > FAULT_RATIO * max)
-        }
-        (Measure::Count | Measure::Throughput, None) => false,
     }
 }
 

@@ -12,6 +12,7 @@ use super::levels::Parameter;
 use super::numeric_axis::NumericAxis;
 use super::settings::Settings;
 use super::{Request, custom};
+use crate::columns::metrics;
 
 /// The maximum number of figures that are added for metrics whose values vary with the settings.
 const LEADING_FIGURES_MAX: usize = 2;
@@ -123,8 +124,10 @@ pub(super) fn add_varying_metrics(settings: &Settings, drawings: &mut Vec<Drawin
     {
         return;
     }
-    let leading = settings.files.values.columns.iter().filter(|column| column.leads && !column.is_hidden);
-    let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
+    let sweep = &settings.files.values;
+    let stored: Vec<_> = sweep.mechanisms.iter().chain(&sweep.varying).collect();
+    let queries = metrics::most_different(sweep, &stored).into_iter().filter_map(|column| column.query());
+    let queries = queries.filter(|query| query.narrow == Default::default());
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| column_figure(settings, &query.metric.column(), longest.as_deref()));
     let mut figures: Vec<_> = figures.take(LEADING_FIGURES_MAX).collect();

@@ -52,7 +52,7 @@ pub use metric::against;
 pub use metric::custom_figure_hint;
 pub use nines::figures;
 pub use numeric_axis::unit_size_on_axis;
-pub use recommendations::{has_something_to_show, kind_name, main_figures};
+pub use recommendations::{has_something_to_show, kind_name, main_figures, other_figures};
 pub use request::{Request, axis_value};
 use settings::Settings;
 pub(super) use settings::{quorums_overlap, window_query};
@@ -175,6 +175,11 @@ fn sweep_figures(has_cases: bool) -> Vec<BuiltIn> {
     BuiltIn::ALL.iter().copied().filter(|figure| !NOT_FOR_OTHER_SWEEPS.contains(figure)).collect()
 }
 
+/// Returns whether a figure can show medians across runs. The others show cells of the sweep's table, which are pooled.
+pub fn has_medians(figure: BuiltIn) -> bool {
+    matches!(figure, BuiltIn::Availability | BuiltIn::Convergence | BuiltIn::Balance)
+}
+
 /// Builds all figures that the results have data for, in reading order.
 pub fn drawings(results: &Results) -> Vec<Drawing> {
     build_drawings(results, &Request::default())
@@ -188,6 +193,7 @@ pub fn build_drawings(results: &Results, request: &Request) -> Vec<Drawing> {
             let settings = Settings::new(sweep, request);
             settings.numbers.preload_success_rates();
             let mut figures = sweep_figures(sweep.values.has_cases());
+            figures.retain(|figure| !request.medians || has_medians(*figure));
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let has_named_levels = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
             if has_named_levels {

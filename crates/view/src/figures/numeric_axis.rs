@@ -1,12 +1,12 @@
 //! Converts the labels of a sweep axis to numbers, in a unit that suits their magnitude.
 
-use dynamo_sim_plot::figure::Axis;
+use dynamo_sim_plot::figure::{Axis, NumberFormat};
 use dynamo_sim_scenario::sweep::original_axis_name;
 use dynamo_sim_scenario::values::AxisUnit;
 
 use super::settings::{Setting, Settings};
 
-/// An axis whose labels are numbers, rates, durations or sizes.
+/// An axis whose labels are numbers, percentages, rates, durations or sizes.
 pub(super) struct NumericAxis {
     pub name: String,
     /// The name to display.
@@ -14,6 +14,7 @@ pub(super) struct NumericAxis {
     pub unit: AxisUnit,
     /// The displayed unit, and its size in multiples of `unit`.
     pub display_unit: (&'static str, f64),
+    pub form: NumberFormat,
 }
 
 impl NumericAxis {
@@ -34,6 +35,11 @@ impl NumericAxis {
             title: original_axis_name(name).into(),
             unit,
             display_unit: *display_unit,
+            form: if labels.iter().any(|label| label.ends_with('%')) {
+                NumberFormat::Percent
+            } else {
+                NumberFormat::Plain
+            },
         })
     }
 

@@ -105,15 +105,18 @@ pub(super) fn availability(settings: &Settings) -> Option<Drawing> {
     Some(drawing)
 }
 
+/// Returns whether some runs ended with their load, so that their replicas had no time to converge.
+pub(super) fn is_convergence_truncated(settings: &Settings) -> bool {
+    let time = |setting: &Setting| setting.column_cell(&Metric::ConvergenceTime.column(), "all").value;
+    settings.list.iter().any(|setting| setting.stored.lacks_settle && time(setting) == Err(MissingReason::NeverEnded))
+}
+
 /// Plots the time from the last write or fault until all replicas agree.
 pub(super) fn convergence(settings: &Settings) -> Option<Drawing> {
     let column = Metric::ConvergenceTime.column();
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
     settings.numbers.column(&column, "all").iter().find(|time| time.magnitude() > Some(0.0))?;
-    let is_truncated = |setting: &Setting| {
-        setting.stored.lacks_settle && setting.column_cell(&column, "all").value == Err(MissingReason::NeverEnded)
-    };
-    let has_truncated = settings.list.iter().any(is_truncated);
+    let has_truncated = is_convergence_truncated(settings);
     if has_truncated && !settings.request.includes_sparse {
         return None;
     }

@@ -9,9 +9,11 @@ use dynamo_sim_results::reader::SweepFiles;
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_scenario::show::BuiltIn;
 
+use super::common::distinct;
 use super::settings::Settings;
 use super::{
-    CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name, throughput_latency, visibility,
+    CURVES, FAULT_CURVES, OVERVIEW, Request, fault_availability, levels, matches_name, presets, throughput_latency,
+    visibility,
 };
 use crate::cell::{are_close, cells_agree};
 
@@ -58,6 +60,17 @@ pub fn main_figures(sweep: &SweepFiles, request: &Request, drawings: &[&Drawing]
     }
     chosen.truncate(MAIN_FIGURES_MAX);
     chosen
+}
+
+/// Returns the names of the useful `drawings` besides the `main` ones, unless the runs lack the data for them.
+pub fn other_figures(sweep: &SweepFiles, request: &Request, drawings: &[&Drawing], main: &[usize]) -> Vec<String> {
+    let settings = Settings::new(sweep, request);
+    let useful = has_something_to_show(sweep, request, drawings);
+    let others = (0..drawings.len()).filter(|index| useful[*index] && !main.contains(index));
+    distinct(others.map(|index| kind_name(drawings[index].caption().name)).filter(|name| match *name {
+        visibility::NAME => !visibility::is_sparse(&settings),
+        name => name != BuiltIn::Convergence.name() || !presets::is_convergence_truncated(&settings),
+    }))
 }
 
 /// Returns for each of the built-in `drawings` whether it is neither empty, nor all zeros, nor flat.

@@ -18,6 +18,8 @@ pub struct Request {
     pub includes_sparse: bool,
     /// Whether to use the median over runs for every kind of metric.
     pub medians: bool,
+    /// Whether a table omits its intervals.
+    pub no_intervals: bool,
 }
 
 /// Returns a setting's value on `axis`. N, R and W have values even if the sweep has no such axis.

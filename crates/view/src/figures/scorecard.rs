@@ -10,8 +10,8 @@ use super::common::{distinct, format_list, uppercase_first};
 use super::criteria::{self, Criterion};
 use super::harms::{guaranteed_zero_note, unseen_zero_note};
 use super::settings::{Setting, Settings};
-use crate::columns::metrics::unequal_runs_note;
 use crate::outcome_tables::labels::setting_verdict;
+use crate::sync_notes::unequal_runs_note;
 
 /// The maximum number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;

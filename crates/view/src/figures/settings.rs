@@ -22,6 +22,7 @@ use super::Request;
 use super::common::{distinct, truncate_label, uppercase_first, value_label};
 use super::levels::Parameter;
 use super::styles::{QUORUM_DIMENSION, Styles};
+use crate::columns::Columns;
 
 /// The names of the N, R and W axes.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
@@ -135,6 +136,8 @@ pub(crate) struct Settings<'a> {
     pub answer: Option<&'a Answer>,
     pub frontier: Option<&'a Frontier>,
     pub(super) styles: Styles,
+    /// What the sweep's tables show.
+    pub(super) columns: Columns<'a>,
     pub(super) numbers: Rc<MetricReader<'a>>,
 }
 
@@ -223,6 +226,7 @@ impl<'a> Settings<'a> {
             answer,
             frontier,
             styles,
+            columns: Columns::choose(&files.values),
             numbers,
         };
         settings.attach_harms_and_verdicts();
@@ -431,6 +435,8 @@ impl<'a> Settings<'a> {
             .collect();
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
+            Some((Statistic::Mean, _)) if self.request.no_intervals => "Means across seeds.".into(),
+            Some((Statistic::Median, _)) | None if self.request.no_intervals => "Medians across seeds.".into(),
             Some((Statistic::Pooled, false)) => "Pooled across seeds.".into(),
             Some((Statistic::Mean, _))
                 if self.numbers.has_mean_intervals || known.iter().any(|cell| cell.interval != cell.range) =>

@@ -9,7 +9,7 @@ use dynamo_sim_core::check::{Query, QueryFilter};
 use dynamo_sim_core::measure::{Metric, OpClass, Stat};
 use dynamo_sim_results::lookup::{MetricReader, ResultFiles};
 use dynamo_sim_results::outcomes;
-use dynamo_sim_results::outcomes::{ALL_CLIENTS, Outcome, PERCENTILES, PercentileBasis, common_percentile};
+use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, PercentileBasis, common_percentile};
 use dynamo_sim_scenario::show::POOLED_PREFIX;
 
 use super::common::tail_percentile;
@@ -64,6 +64,17 @@ impl<'a> Setting<'a> {
     /// Returns the table's row for these clients, or `None` if it has none, as for a window that is no phase.
     pub(super) fn outcome(&self, window: &str, clients: &str) -> Option<&'a Outcome> {
         self.outcomes.iter().find(|outcome| outcome.window.key() == window && outcome.clients == clients)
+    }
+
+    /// Returns whether any kind of operation is marked in a window. For the whole run, each phase counts too.
+    pub(super) fn has_failures_in(&self, window: &str) -> bool {
+        let is_marked = |row: &Outcome| CLASSES.into_iter().any(|class| row.marked_failure_rate(class).is_some());
+        let is_in_window = |row: &&Outcome| row.covers_all_clients() && ["all", row.window.key()].contains(&window);
+        let mut rows = self.outcomes.iter().filter(is_in_window).peekable();
+        if rows.peek().is_none() {
+            return self.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.fraction > MIN_REPORTED_FAILURE_RATE);
+        }
+        rows.any(is_marked)
     }
 
     /// Returns the table's cell with its mark. It may lack its interval, which can take a pass over the runs.

@@ -66,7 +66,7 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
 }
 
 /// Returns whether the clients' operations per run vary along the load axis. More clients that share one rate, for
-/// example, add no load.
+/// example, add no load. A multi-get counts once, however many keys it reads.
 pub(super) fn does_load_vary(settings: &Settings) -> bool {
     let Some(load) = load_axis(settings) else { return false };
     let mut counts_by_line: BTreeMap<Vec<&str>, Vec<f64>> = BTreeMap::new();
@@ -74,7 +74,10 @@ pub(super) fn does_load_vary(settings: &Settings) -> bool {
         // Early formats have no table, so the axis must be trusted.
         let Some(outcome) = setting.outcome("all", ALL_CLIENTS) else { return true };
         let line = settings.axes.iter().filter(|axis| **axis != load.name).map(|axis| setting.value(axis));
-        let count = outcome.count as f64 / setting.stored.runs.max(1) as f64;
+        let count = |class| outcome.operation(class).map(|operations| operations.count);
+        let requests = outcome.count.saturating_sub(count(GETS).unwrap_or(0))
+            + count(OpClass::MultiGet).or(count(GETS)).unwrap_or(0);
+        let count = requests as f64 / setting.stored.runs.max(1) as f64;
         counts_by_line.entry(line.collect()).or_default().push(count);
     }
     counts_by_line.values().any(|counts| {
@@ -136,7 +139,7 @@ pub(super) fn figure(settings: &Settings) -> Option<Figure> {
         name: NAME.into(),
         title,
         about: settings.subtitle(&statistics_note(settings, are_pooled)),
-        x: axis(label, scale, NumberFormat::Plain),
+        x: axis(label, scale, lines.load.form),
         panels,
         shades,
         notes,

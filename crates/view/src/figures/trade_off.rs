@@ -239,6 +239,12 @@ fn assemble_figure(
         );
     }
     notes.extend(zero_notes(all_settings, &[StaleReads]));
+    let mut legend = vec![LegendSymbol::Hollow.with_label(disjoint), LegendSymbol::Filled.with_label(overlap)];
+    if rows.iter().flat_map(|row| &row.panels).flat_map(Facet::dots).any(|dot| dot.is_struck) {
+        let has_phases = settings.harm_window() == "all" && settings.columns.windows != [Window::Whole];
+        let when = if has_phases { " in some phase" } else { "" };
+        legend.push(LegendSymbol::Struck.with_label(format!("over 1% of reads or writes fail{when}")));
+    }
     let interval_note =
         if settings.seed_count_range.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
     Some(Facets {
@@ -252,7 +258,7 @@ fn assemble_figure(
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
         label_placement: LabelPlacement::Start,
-        legend: vec![LegendSymbol::Hollow.with_label(disjoint), LegendSymbol::Filled.with_label(overlap)],
+        legend,
         notes,
     })
 }
@@ -407,6 +413,7 @@ impl PanelBuilder<'_> {
                 ..setting.point()
             },
             is_hollow: !setting.quorums_overlap(),
+            is_struck: setting.has_failures_in(self.sweep.harm_window()),
             zero_band: stale.zero_meaning().map(zero_label_index),
             guide: None,
         })

@@ -100,6 +100,11 @@ fn curves(settings: &Settings, min_stale_reads: f64) -> Curves {
     curves
 }
 
+/// Returns whether no setting has a curve.
+pub(super) fn is_sparse(settings: &Settings) -> bool {
+    !settings.list.iter().any(has_curve_points)
+}
+
 /// Returns whether a setting has enough times with many stale reads for a curve.
 fn has_curve_points(setting: &Setting) -> bool {
     setting.staleness.iter().filter(|row| stale_reads(row) >= Some(STALE_READS_MIN)).count() >= POINTS_MIN
@@ -132,7 +137,7 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
 
 /// Plots stale reads on a logarithmic axis, so that very small rates are distinguishable.
 pub(super) fn sweep_figure(settings: &Settings) -> Option<Facets> {
-    let is_sparse = !settings.list.iter().any(has_curve_points);
+    let is_sparse = is_sparse(settings);
     if is_sparse && !settings.request.includes_sparse {
         return None;
     }

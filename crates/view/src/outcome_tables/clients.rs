@@ -9,8 +9,6 @@ use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome
 use dynamo_sim_results::significantly_exceeds;
 
 use super::DetailLevel;
-use super::measure::Measure;
-use crate::cell::are_close;
 
 /// With more groups than this, only harmed or slow groups get rows.
 const MAX_GROUP_ROWS: usize = 6;
@@ -59,12 +57,6 @@ impl<'a> ClientRows<'a> {
         ClientRows { groups, group_windows, regions, region_windows, unlisted_groups }
     }
 
-    /// Drops the rows of the groups from each window in which they agree in every setting.
-    pub(super) fn merge_agreeing_groups(&mut self, table: &[Outcome]) {
-        let differ = |window| group_by_setting(table).any(|outcomes| !groups_agree(outcomes, window));
-        self.group_windows.retain(|window| differ(*window));
-    }
-
     /// Returns the names of the clients that have a row in `window`, starting with `ALL_CLIENTS`.
     pub(super) fn names(&self, window: Window) -> Vec<&'a str> {
         let mut names = vec![ALL_CLIENTS];
@@ -81,26 +73,6 @@ impl<'a> ClientRows<'a> {
     pub(super) fn unlisted_note(&self) -> Option<String> {
         (self.unlisted_groups > 0).then(|| pluralize(self.unlisted_groups, "other group") + " saw no harm")
     }
-}
-
-/// Returns whether a setting's row for all clients can stand for each of its groups. Higher percentiles than P99 are
-/// not compared, because chance alone moves them by more than 5 %.
-fn groups_agree(outcomes: &[Outcome], window: Window) -> bool {
-    let mut measures = vec![Measure::FailedOperations, Measure::Stale, Measure::Throughput];
-    for class in CLASSES {
-        measures.push(Measure::Failed(class));
-        measures.extend([Stat::P50, Stat::P99].map(|stat| Measure::Latency(class, stat)));
-    }
-    measures.into_iter().all(|measure| {
-        let mut values = Vec::new();
-        for outcome in outcomes.iter().filter(|outcome| outcome.window == window) {
-            let is_total = measure == Measure::Throughput && outcome.covers_all_clients();
-            if !is_total && !outcome.clients.starts_with(REGION_PREFIX) {
-                values.extend(measure.cell(outcome).value.ok());
-            }
-        }
-        are_close(&values)
-    })
 }
 
 fn client_outcomes<'a>(table: &'a [Outcome], clients: &str) -> impl Iterator<Item = &'a Outcome> {

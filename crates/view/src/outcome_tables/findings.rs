@@ -11,6 +11,9 @@ use dynamo_sim_results::summary::{SettingSummary, SingleRunSummary, SweepSummary
 
 use super::run_harms::{self, headline_harm, is_lower_bound};
 use super::worst_step;
+use crate::columns::Columns;
+use crate::columns::metrics::has_custom_table;
+use crate::columns::worst_clients::widest_gap;
 use crate::harm_text::{
     AffectedRuns, count_per_run_phrase, describe_loss_causes, format_per_run, loss_cause_phrase, per_run_sentence,
 };
@@ -136,6 +139,7 @@ pub(super) fn for_sweep_table(sweep: &SweepSummary, has_outcomes: bool) -> Findi
         return Findings { harms, unseen: None };
     }
     harms.extend(worst_step::describe_for_sweep(sweep, None));
+    harms.extend(widest_gap(sweep, |_| true).map(|gap| gap.describe(sweep)));
     if !has_outcomes && !sweep.is_script() {
         harms.extend(TABLE_HARMS.into_iter().filter_map(|kind| run_harms::harm_sentence(sweep, kind)));
     }
@@ -145,26 +149,31 @@ pub(super) fn for_sweep_table(sweep: &SweepSummary, has_outcomes: bool) -> Findi
     Findings { harms, unseen: evidence.describe_unseen_harms(seen_suffix(sweep)) }
 }
 
-/// Returns the findings to print below R×W grids. Grids have no room for the rarer harms or for the time until replicas
-/// are in sync, so these get sentences.
-#[cfg(feature = "cli")]
-pub(crate) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -> Findings {
+/// Returns the findings to print below R×W grids, which have no room for the rarer harms.
+pub(super) fn for_grids(sweep: &SweepSummary, has_all_settings: bool) -> Findings {
     let mut findings = for_sweep_table(sweep, has_all_settings);
     findings.harms.splice(..0, CheckHarmKind::non_headline().filter_map(|kind| run_harms::harm_sentence(sweep, kind)));
-    findings.harms.extend(unsynced_sentence(sweep));
     findings
 }
 
-/// Says in how many settings the replicas were still out of sync when the runs ended, if there are any.
-#[cfg(feature = "cli")]
-pub(crate) fn unsynced_sentence(sweep: &SweepSummary) -> Option<String> {
+/// Says in how many settings the replicas were still out of sync when the runs ended, unless a column or `show` replaces
+/// that.
+pub(super) fn unsynced_sentence(sweep: &SweepSummary, chosen: &Columns<'_>) -> Option<String> {
+    if has_custom_table(sweep) || chosen.metrics().any(|column| column.is_recovery_time()) {
+        return None;
+    }
     let column = sweep.mechanisms.iter().find(|column| column.is_recovery_time())?;
     let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
     if unfinished == 0 || crate::replicas::load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref()) {
         return None;
     }
     let settings = pluralize(column.cells.len(), "setting");
-    Some(format!("In {unfinished} of {settings}, runs ended before the acknowledged writes were in sync."))
+    let remedy = if column.cells.iter().any(|cell| cell.is_stalled) {
+        ". The sync is stalled: the enabled background repairs cannot complete it"
+    } else {
+        "; raise `settle` to measure when"
+    };
+    Some(format!("In {unfinished} of {settings}, runs ended before the acknowledged writes were in sync{remedy}."))
 }
 
 fn count_sentence(sentence: &str, is_lower_bound: bool) -> String {

@@ -10,13 +10,13 @@ use dynamo_sim_results::{Average, Column};
 
 use crate::percentile::{Percentile, WITH_FAILURES};
 use crate::scope_labels::{describe_filters, describe_scope};
-use crate::terminal::{NO_BREAK_SPACE, wrap_text};
+use crate::wrap::wrap_words;
 
 /// A heading is wrapped at about this many columns.
 const WRAP_WIDTH: usize = 19;
 const POOLED: &str = "pooled";
 
-pub(crate) struct Headings<'a> {
+pub(super) struct Headings<'a> {
     sweep: &'a SweepSummary,
     /// The statistic named in the note. Columns with a different one say so. `None` for single runs.
     default_statistic: Option<&'static str>,
@@ -37,7 +37,7 @@ fn statistic_name(column: &Column) -> &'static str {
 
 impl<'a> Headings<'a> {
     /// Selects the default statistic. `has_outcomes` means that the table has additional, pooled columns.
-    pub(crate) fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
+    pub(super) fn new(sweep: &'a SweepSummary, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
         let count = |name: &&str| columns.iter().filter(|column| statistic_name(column) == *name).count();
         let most_common = columns.iter().rev().map(|column| statistic_name(column)).max_by_key(count);
         let default_statistic = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most_common };
@@ -46,7 +46,7 @@ impl<'a> Headings<'a> {
     }
 
     /// Returns a heading's lines: label and unit, window or clients, and the statistic unless the note names it.
-    pub(crate) fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
+    pub(super) fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
         let mut qualifier = match (
             self.default_statistic.filter(|default_statistic| *default_statistic != statistic_name(column)),
@@ -81,8 +81,10 @@ impl<'a> Headings<'a> {
             (None, Some(query)) => {
                 let unit = if has_unit { unit_suffix(query.metric.unit()) } else { "" };
                 let qualifier = qualifier.take_if(|_| query.narrow == Default::default()).unwrap_or_default();
-                let label = format!("{}{unit} {}", query.metric.label(), qualifier.replace(' ', NO_BREAK_SPACE));
-                wrap_text(&label, WRAP_WIDTH).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
+                // A unit stays with the word before it.
+                let label = format!("{}{unit}", query.metric.label()).replace(", ms", ",\u{a0}ms");
+                let words: Vec<_> = label.split(' ').chain([&qualifier[..]]).filter(|word| !word.is_empty()).collect();
+                wrap_words(&words, [WRAP_WIDTH; 2]).iter().map(|line| line.replace('\u{a0}', " ")).collect()
             }
             (None, None) => {
                 let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);
@@ -97,7 +99,7 @@ impl<'a> Headings<'a> {
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
-    pub(crate) fn notes(&self, columns: &[&Column]) -> Vec<String> {
+    pub(super) fn notes(&self, columns: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             pluralize(runs, "seed")

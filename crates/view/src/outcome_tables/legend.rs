@@ -1,9 +1,8 @@
 //! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
-#[cfg(feature = "cli")]
 use dynamo_sim_campaign::harms::HarmKindExt;
-use dynamo_sim_campaign::harms::{CheckHarmKind, HarmKind};
+use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind};
 use dynamo_sim_campaign::statistics::MissingReason;
 use dynamo_sim_core::measure::Stat;
 use dynamo_sim_core::measure::humanize::{pluralize, with_commas};
@@ -19,6 +18,8 @@ use crate::cell::NO_DATA;
 use crate::figures::quorums_overlap;
 use crate::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 
+pub(super) const FAILURES_RANK_LAST: &str = "percentiles rank failures as the slowest";
+
 /// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
 pub(super) fn cell_notes(
     table: &[Outcome],
@@ -27,17 +28,22 @@ pub(super) fn cell_notes(
     shown: &[&Outcome],
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    if measures.iter().any(|measure| matches!(measure, Measure::Latency(..))) {
+    if measures.iter().any(|measure| measure.latency().is_some()) {
         let has_failures = shown.iter().any(|outcome| outcome.failed > 0);
-        notes.push(if has_failures { "latencies in ms, successes only" } else { "latencies in ms" }.into());
+        notes.push(match (has_failures, measures.iter().any(|measure| matches!(measure, Measure::Tail(..)))) {
+            (false, _) => "latencies in ms".into(),
+            (true, false) => "latencies in ms, successes only".into(),
+            (true, true) => format!("latencies in ms; {FAILURES_RANK_LAST}"),
+        });
         if columns.iter().flat_map(|column| &column.cells).any(|cell| cell == NO_DATA) {
             let mostly_fail =
                 shown.iter().flat_map(|outcome| &outcome.operations).any(OperationOutcome::is_mostly_failing);
             notes.push(format!("\"–\" means too few samples{}", if mostly_fail { " or successes" } else { "" }));
         }
         notes.extend(missing_maximum_note(table, shown));
-        notes
-            .extend(peer_timeouts::note(table, shown, |class, stat| measures.contains(&Measure::Latency(class, stat))));
+        notes.extend(peer_timeouts::note(table, shown, |class, stat| {
+            measures.iter().any(|measure| measure.latency() == Some((class, stat)))
+        }));
     }
     notes.extend(failing_updates_note(shown));
     notes
@@ -165,13 +171,11 @@ pub(super) fn sweep_p999_note(sweep: &SweepSummary, table: &[Outcome], level: De
 }
 
 /// Returns whether the configuration rules out this harm.
-#[cfg(feature = "cli")]
-pub(crate) fn is_ruled_out(harm: &dynamo_sim_campaign::harms::Harm, sweep: &SweepSummary) -> bool {
+pub(crate) fn is_ruled_out(harm: &Harm, sweep: &SweepSummary) -> bool {
     sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.to_check_kind()))
 }
 
 /// Returns a note on what the guarantees behind the zeros do not cover.
-#[cfg(feature = "cli")]
 pub(crate) fn guarantee_caveat(sweep: &SweepSummary) -> Option<String> {
     sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.to_check_kind()))
 }

@@ -1,20 +1,18 @@
 //! The measures that a table of outcomes can show, with their headings and cell formats.
 
 use dynamo_sim_campaign::harms::HarmKind;
-use dynamo_sim_campaign::statistics::{Cell, Statistic};
+use dynamo_sim_campaign::statistics::{Cell, MissingReason, Statistic};
 use dynamo_sim_core::check::Query;
 use dynamo_sim_core::measure::humanize::{compact_number, precise_percent, round_significant, with_commas};
 use dynamo_sim_core::measure::{Metric, MetricOp, OpClass, Stat};
 use dynamo_sim_plot::APPROXIMATE_MARK;
-use dynamo_sim_results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, p90, sample_size};
+use dynamo_sim_results::outcomes::{CLASSES, OperationOutcome, Outcome, PERCENTILES, Window, sample_size};
 use dynamo_sim_results::summary::SettingSummary;
 
 use super::SheetColumn;
 use crate::cell::{NO_DATA, RUNS_FAILED, cell_text, remarks_suffix};
 use crate::harm_text::{AffectedRuns, format_per_run};
 use crate::percentile::stat_label;
-
-pub(crate) const THROUGHPUT_HEADING: &str = "ops/s";
 
 /// If all failure rates of a single run are below this, failures are shown as counts.
 const MIN_DISPLAYED_RATE: f64 = 0.001;
@@ -36,7 +34,10 @@ pub(crate) enum Measure {
     Failed(OpClass),
     Stale,
     Throughput,
+    /// The latency of successful operations.
     Latency(OpClass, Stat),
+    /// A percentile with failures ranked as the slowest, or the maximum if few operations fail.
+    Tail(OpClass, Stat),
 }
 
 impl<'a> RowSource<'a> {
@@ -62,17 +63,6 @@ pub(crate) fn all_measures(table: &[Outcome], shown: &[&Outcome]) -> Vec<Measure
         measures.extend(latency_measures(table, shown, class));
     }
     measures
-}
-
-/// Inserts P90 after each P50 among `measures` if only it tells some of the `compared` outcomes apart.
-pub(crate) fn add_p90(measures: &mut Vec<Measure>, compared: &[&Outcome]) {
-    for class in CLASSES {
-        if let Some(median) = measures.iter().position(|measure| *measure == Measure::Latency(class, Stat::P50))
-            && p90::reveals_difference(compared, class)
-        {
-            measures.insert(median + 1, Measure::Latency(class, Stat::P90));
-        }
-    }
 }
 
 /// Returns the measures for the harms in `outcomes`. If one operation class fails, all classes are included, because
@@ -111,7 +101,7 @@ pub(crate) fn class_label(class: OpClass) -> String {
     class.as_str().replace('_', "-")
 }
 
-pub(super) fn format_ms(ms: f64) -> String {
+pub(crate) fn format_ms(ms: f64) -> String {
     compact_number(if ms < 1.0 { round_significant(ms, 3) } else { ms })
 }
 
@@ -143,6 +133,10 @@ impl Measure {
             Measure::Stale => outcome.harm(HarmKind::StaleReads),
             Measure::Throughput => outcome.throughput(),
             Measure::Latency(class, stat) => outcome.latency(class, stat),
+            Measure::Tail(class, Stat::Max) if outcome.marked_failure_rate(class).is_none() => {
+                outcome.latency(class, Stat::Max)
+            }
+            Measure::Tail(class, stat) => outcome.tail_latency(class, stat),
         }
     }
 
@@ -157,22 +151,43 @@ impl Measure {
             Measure::FailedOperations => outcome.runs_with_failures,
             Measure::Failed(class) => outcome.operation(class)?.runs_with_failures,
             Measure::Stale => outcome.runs_with_stale_reads,
-            Measure::Count | Measure::Throughput | Measure::Latency(..) => return None,
+            Measure::Count | Measure::Throughput | Measure::Latency(..) | Measure::Tail(..) => return None,
         };
         AffectedRuns::new(harmed as usize, runs)
     }
 
-    /// Builds a column. `is_sampled` means that some runs simulated only a sample of their operations.
-    pub(super) fn column(self, rows: &[RowSource<'_>], is_sampled: bool) -> SheetColumn {
-        let (subject, name) = match self {
-            Measure::Count if rows.iter().any(|row| row.runs() > 1) => (String::new(), "ops per run".into()),
+    /// Returns the subject of the heading, such as `get`, and the rest of it.
+    fn heading(self) -> (String, String) {
+        match self {
             Measure::Count => (String::new(), "ops".into()),
             Measure::FailedOperations => ("failed".into(), "ops".into()),
             Measure::Failed(class) => ("failed".into(), class_label(class) + "s"),
             Measure::Stale => (String::new(), "stale reads".into()),
-            Measure::Throughput => (String::new(), THROUGHPUT_HEADING.into()),
-            Measure::Latency(class, stat) => (class_label(class), stat_label(stat)),
-        };
+            Measure::Throughput => (String::new(), "ops/s".into()),
+            Measure::Latency(class, stat) | Measure::Tail(class, stat) => (class_label(class), stat_label(stat)),
+        }
+    }
+
+    /// Returns a name such as `get P99`.
+    pub(crate) fn label(self) -> String {
+        let (subject, name) = self.heading();
+        format!("{subject} {name}").trim_start().into()
+    }
+
+    /// Returns the operations and the statistic of a latency.
+    pub(crate) fn latency(self) -> Option<(OpClass, Stat)> {
+        match self {
+            Measure::Latency(class, stat) | Measure::Tail(class, stat) => Some((class, stat)),
+            _ => None,
+        }
+    }
+
+    /// Builds a column. `is_sampled` means that some runs simulated only a sample of their operations.
+    pub(super) fn column(self, rows: &[RowSource<'_>], is_sampled: bool) -> SheetColumn {
+        let (subject, mut name) = self.heading();
+        if self == Measure::Count && rows.iter().any(|row| row.runs() > 1) {
+            name += " per run";
+        }
         let mut column = SheetColumn {
             subject,
             name: vec![name],
@@ -210,11 +225,12 @@ impl Measure {
             RowSource::Setting(outcome, setting) => (outcome, self.setting_cell(outcome, setting)),
         };
         match (self, cell.value) {
+            (Measure::Tail(..), Err(MissingReason::TooManyFailures)) => column.push(cell_text(&cell, &format_ms), None),
             // The legend gives the reason.
             (_, Err(_)) => column.push(NO_DATA.into(), None),
             (Measure::Count, Ok(operations)) => column.push(format_per_run(operations, row.runs()), None),
             (Measure::Throughput, Ok(rate)) => column.push(compact_number(rate), Some(rate)),
-            (Measure::Latency(..), Ok(ms)) => {
+            (Measure::Latency(..) | Measure::Tail(..), Ok(ms)) => {
                 let remarks = remarks_suffix(&cell, &format_ms);
                 column.push(format_ms(ms) + &remarks, remarks.is_empty().then_some(ms));
             }
@@ -253,16 +269,21 @@ impl Measure {
             Measure::Failed(class) => class.success_metric(),
             Measure::Stale => Metric::StaleFraction,
             Measure::Throughput => Metric::Throughput(MetricOp::Ops),
-            Measure::Latency(class, stat) => {
+            Measure::Latency(class, stat) | Measure::Tail(class, stat @ Stat::Max) => {
                 class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
             }
+            Measure::Tail(class, stat) => class.latency_metric(stat),
         }
     }
 
     /// Returns the metrics whose values this measure's cells show in `window`.
     fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
         match self {
-            Measure::Count | Measure::FailedOperations | Measure::Failed(_) | Measure::Throughput => {
+            Measure::Count
+            | Measure::FailedOperations
+            | Measure::Failed(_)
+            | Measure::Throughput
+            | Measure::Tail(..) => {
                 vec![self.metric()]
             }
             Measure::Stale => vec![self.metric(), Metric::StaleReads],

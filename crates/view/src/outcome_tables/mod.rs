@@ -1,6 +1,6 @@
 //! The tables that start every terminal output and report: the setup of the runs, and the outcomes that clients saw.
 //!
-//! This module selects the rows and columns and formats the cells; the terminal and the HTML page render the resulting
+//! This module lays out the rows and formats the cells; the terminal and the HTML page render the resulting
 //! [`Sheet`]. A number is omitted only if it is zero everywhere, or if a range that contains it is shown.
 
 mod by_operation;
@@ -8,20 +8,19 @@ pub(super) mod by_phase;
 pub(super) mod by_setting;
 mod clients;
 pub(super) mod findings;
-#[cfg(feature = "cli")]
 pub(super) mod grids;
-#[cfg(feature = "cli")]
-pub(super) mod headings;
+mod headings;
 pub(super) mod labels;
 pub(super) mod legend;
 pub(super) mod measure;
-pub(super) mod peer_timeouts;
+pub(super) mod metrics;
+mod peer_timeouts;
 pub(super) mod run_harms;
 pub(super) mod selection;
 pub(super) mod setup;
 mod shorten;
 pub(super) mod tail;
-mod whole_run;
+pub(super) mod whole_run;
 mod worst_step;
 
 use dynamo_sim_core::check::Query;

@@ -33,14 +33,10 @@ pub(super) fn shortened_sheet(
 
     let mut rows = Vec::new();
     for block in all_rows.sources.chunk_by(|left, right| keys[*left].window == keys[*right].window) {
-        let by_clients = rows_by_clients(keys, block);
-        let is_mergeable = |row: &MergedRow<'_>| {
-            row.sources.len() == sweep.settings.len()
-                && columns.iter().all(|column| merged_cell(column, &row.sources).is_some())
-        };
+        let is_mergeable = columns.iter().all(|column| merged_cell(column, block).is_some());
         let has_verdicts = verdicts_differ && keys[block[0]].window == verdict_window(keys);
-        if !has_verdicts && by_clients.iter().all(is_mergeable) {
-            rows.extend(by_clients);
+        if !has_verdicts && is_mergeable {
+            rows.push(MergedRow { key: RowKey { setting: None, ..keys[block[0]] }, sources: block.to_vec() });
             continue;
         }
         for &index in block {
@@ -55,19 +51,6 @@ pub(super) fn shortened_sheet(
     sheet.common = common.iter().map(|column| merged_column(column, std::slice::from_ref(&all_rows))).collect();
     sheet.common_label = all_settings_label(sweep);
     sheet
-}
-
-/// Returns a row for each group of clients in `block`, which covers all settings.
-fn rows_by_clients<'a>(keys: &[RowKey<'a>], block: &[usize]) -> Vec<MergedRow<'a>> {
-    let mut rows: Vec<MergedRow<'_>> = Vec::new();
-    for &index in block {
-        let key = RowKey { setting: None, ..keys[index] };
-        match rows.iter_mut().find(|row| row.key.clients == key.clients) {
-            Some(row) => row.sources.push(index),
-            None => rows.push(MergedRow { key, sources: vec![index] }),
-        }
-    }
-    rows
 }
 
 fn merged_column(column: &SheetColumn, rows: &[MergedRow<'_>]) -> SheetColumn {

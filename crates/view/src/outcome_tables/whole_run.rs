@@ -7,7 +7,7 @@ use dynamo_sim_results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, W
 
 /// Returns each operation's highest percentile, over all clients, for which some setting has enough samples in the whole
 /// run but too few in one of the displayed phases.
-pub(super) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
+pub(crate) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
     let shown = windows(table);
     let phases: Vec<_> =
         table.iter().filter(|outcome| outcome.covers_all_clients() && shown.contains(&outcome.window)).collect();

@@ -1,5 +1,8 @@
 //! The data that the HTML report embeds: the files of a run or a sweep as one JSON value.
 
+use crate::columns::Columns;
+use crate::outcome_tables::grids::Grids;
+use crate::outcome_tables::metrics::{metrics_sheet, others_sheet};
 use std::path::Path;
 
 use dynamo_sim_core::measure::humanize::capitalize;
@@ -68,7 +71,6 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "about": sweep.values.shown_about(),
         "headline": if shown.answer.is_none() { crate::cases::headline(&shown) } else { None },
         "ran": outcome_tables::setup::sweep_lines(&shown),
-        "seen": outcome_sheet(&shown, sweep.origin.is_choice()).map(sheet_json),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER_NOTICE),
         "has_step_expectations": sweep.values.has_step_expectations,
         "assumed_delays": assumed_delays_notice(&sweep.values.assumed_delays(), usize::MAX),
@@ -80,6 +82,7 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], original_axis_name(&axis.name))).collect::<Json>(),
         "runs": sweep.run_count(),
     });
+    add_tables(&mut data, &shown, sweep.origin.is_choice());
     // These large values are assigned separately, because `json!` would copy them.
     data["summary"] = json!(shown);
     // The page uses the formatted outcome and tail tables, so it does not need their raw data.
@@ -90,21 +93,32 @@ fn sweep_data(sweep: &SweepFiles) -> Result<Json, StoredError> {
     Ok(data)
 }
 
-/// Builds the table of client outcomes. For `choose`, it covers the top-ranked setting. Returns `None` for a sweep with
-/// cases, which have their own table: they differ in duration, so their whole-run metrics are not comparable.
-fn outcome_sheet(sweep: &SweepSummary, is_choice: bool) -> Option<Sheet> {
-    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
+/// Adds the tables or grids of the terminal. For `choose`, they cover the top-ranked setting. Cases have their own table:
+/// they differ in duration, so their whole-run metrics are not comparable.
+fn add_tables(data: &mut Json, sweep: &SweepSummary, is_choice: bool) {
     if sweep.has_cases() {
-        return None;
+        return;
     }
-    Some(match sweep.settings.len() {
-        1 => outcome_tables::by_phase::setting_sheet(sweep, 0, DetailLevel::Standard),
-        _ if is_choice => Sheet {
-            labels: vec![sweep.setting_name(first).into()],
-            ..outcome_tables::by_phase::setting_sheet(sweep, first, DetailLevel::Standard)
-        },
-        _ => outcome_tables::by_setting::sweep_sheet(sweep, DetailLevel::Standard),
-    })
+    if is_choice || sweep.settings.len() == 1 {
+        let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
+        let mut sheet = outcome_tables::by_phase::setting_sheet(sweep, first, DetailLevel::Standard);
+        if sweep.settings.len() > 1 {
+            sheet.labels = vec![sweep.setting_name(first).into()];
+        }
+        data["seen"] = sheet_json(sheet);
+        return;
+    }
+
+    let chosen = Columns::choose(sweep);
+    data["named"] = sheet_json(metrics_sheet(sweep, &chosen.named));
+    data["others"] = sheet_json(others_sheet(sweep, &chosen));
+    let Some(grids) = Grids::new(sweep, &chosen) else {
+        data["seen"] = sheet_json(outcome_tables::by_setting::sweep_sheet(sweep, &chosen, DetailLevel::Standard));
+        return;
+    };
+    let legend = grids.legend(DetailLevel::Standard);
+    data["seen"] = sheet_json(Sheet { legend, findings: grids.findings(), ..Sheet::default() });
+    data["seen"]["grids"] = json!(grids.panels());
 }
 
 fn sheet_json(sheet: Sheet) -> Json {

@@ -235,7 +235,8 @@ fn harm_entries(sweep: &SweepFiles, numbers: &MetricReader) -> Vec<(String, Json
 /// Returns the queries that the terminal and the figures also show. Other metrics use the medians in the result files.
 fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
     let rates = OpClass::ALL.iter().map(|class| class.success_metric());
-    let shown = sweep.values.columns.iter().filter_map(Column::query).map(|query| query.metric);
+    let stored = sweep.values.columns.iter().chain(&sweep.values.mechanisms).chain(&sweep.values.varying);
+    let shown = stored.filter_map(Column::query).map(|query| query.metric);
     let criteria =
         sweep.values.frontier.iter().flat_map(|frontier| &frontier.of).filter_map(|name| Metric::from_column(name));
     let metrics = rates

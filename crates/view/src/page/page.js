@@ -58,7 +58,9 @@ function header(sweep) {
     DATA.headline && el("p", { id: claimLeads ? "also" : "headline" }, withCode(DATA.headline)),
     !claimLeads && DATA.about && el("p", { class: "lead" }, DATA.about),
     el("div", { id: "ran" }, DATA.ran.map((text) => el("p", {}, withCode(text)))),
-    DATA.seen && seen(DATA.seen),
+    DATA.named && seen(DATA.named, "named", "Requested metrics"),
+    DATA.seen && seen(DATA.seen, "seen", "Client-visible results"),
+    DATA.others && seen(DATA.others, "others", "Other metrics"),
     DATA.replicas && el("p", { id: "replicas" }, `${DATA.replicas}.`),
     DATA.topics?.length > 0 && el("dl", { id: "topics" }, DATA.topics.flatMap(([name, text]) => [el("dt", {}, name), el("dd", {}, text)])),
     DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
@@ -85,14 +87,22 @@ function tailTable({ above, sheet: { labels, rows, columns }, below }) {
     below.map((text) => el("p", { class: "hint" }, text)));
 }
 
-/** What the clients saw, as the terminal has it. */
-function seen({ labels, rows, columns, common, findings, unseen, legend }) {
+/** The grids of R and W for one combination of the other axes. */
+function gridTable(grids) {
+  const row = ([label, ...cells], at) => el("tr", { class: at ? null : "grid-head" }, el("th", { scope: at ? "row" : "col" }, label),
+    cells.map((text) => el(at ? "td" : "th", { class: "number", scope: at ? null : "col" }, text)));
+  return scroller(grids[0][0][0], el("table", {}, grids.map((rows) => el("tbody", {}, rows.map(row)))));
+}
+
+/** A table or the grids, as the terminal has them. */
+function seen({ labels, rows, columns, grids, common, findings, unseen, legend }, id, title) {
   const head = el("tr", {}, labels.map((text) => el(text ? "th" : "td", { scope: text && "col" }, text)), columns.map(({ name }) => el("th", { scope: "col", class: "number" }, name)));
   const row = (names, at) => columns.some(({ cells }) => cells[at]) && el("tr", {}, names.map((text) => el("th", { scope: "row" }, text)), columns.map(({ cells, harmed }) => el("td", { class: harmed.includes(at) ? "number harm" : "number" }, cells[at])));
-  return el("div", { id: "seen" },
-    columns.length > 0 && scroller("Client-visible results", el("table", {}, el("thead", {}, head), el("tbody", {}, rows.map(row)))),
-    common && el("p", { id: "common" }, common),
-    (columns.length > 0 || common) && legend && el("p", { class: "hint" }, legend),
+  return el("div", { id, class: "sheet" },
+    grids?.map(gridTable),
+    columns.length > 0 && scroller(title, el("table", {}, el("thead", {}, head), el("tbody", {}, rows.map(row)))),
+    common && el("p", { id: id === "seen" ? "common" : null }, common),
+    (columns.length > 0 || common || grids) && legend && el("p", { class: "hint" }, legend),
     (findings || unseen) && el("p", { id: "findings" }, findings && el("span", { class: "harm" }, withCode(findings)), findings && unseen && " ", unseen));
 }
 

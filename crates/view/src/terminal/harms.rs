@@ -2,7 +2,6 @@
 
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_campaign::harms::HarmExt;
-use dynamo_sim_campaign::harms::HarmKindExt;
 use dynamo_sim_campaign::harms::{CheckHarmKind, Harm, HarmKind};
 use dynamo_sim_core::measure::humanize::{
     confidence_interval, pluralize, precise_percent, truncated_list, with_commas,

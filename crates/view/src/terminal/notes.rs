@@ -38,6 +38,9 @@ pub(super) fn sweep_caveats(sweep: &SweepSummary, grids: Option<&Grids<'_>>, ver
 
 /// Describes the skipped combinations. Those with R or W above N are omitted if a grid makes that obvious.
 fn skipped_notices(sweep: &SweepSummary, grids: Option<&Grids<'_>>) -> Vec<String> {
-    let unexpected = sweep.skipped.iter().filter(|skipped| grids.is_none_or(|grids| !grids.exceeds_n(skipped)));
+    let unexpected = sweep
+        .skipped
+        .iter()
+        .filter(|skipped| grids.is_none_or(|grids| !super::grid::exceeds_n(sweep, grids.layout, skipped)));
     describe_omissions(&unexpected.map(|skipped| skipped.omission()).collect::<Vec<_>>())
 }

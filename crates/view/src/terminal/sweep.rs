@@ -1,5 +1,8 @@
 //! Renders a sweep: its verdict, setup, client outcomes, mechanisms, violations and warnings.
 
+use crate::columns::Columns;
+use crate::outcome_tables::by_setting::sweep_sheet;
+use crate::outcome_tables::metrics::{metrics_sheet, others_sheet};
 use std::fmt::Write;
 
 use dynamo_sim_campaign::Status;
@@ -9,12 +12,12 @@ use dynamo_sim_core::measure::humanize::pluralize;
 use dynamo_sim_results::summary::{SweepSummary, ViolatedStep};
 
 use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, cases, expectations, harms, header, metric_tables, notes,
-    recommendation, script, sheet, step_label, write_paragraph,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, cases, expectations, grid, harms, header, metric_tables,
+    notes, recommendation, script, sheet, step_label, write_paragraph,
 };
 use crate::columns::metrics::has_custom_table;
 use crate::outcome_tables::grids::Grids;
-use crate::outcome_tables::{self, DetailLevel};
+use crate::outcome_tables::{self, DetailLevel, Sheet};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
@@ -30,15 +33,15 @@ pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity,
     }
     cases::write(&mut out, sweep, is_choice, verbosity, width);
     script::write_for_sweep(&mut out, sweep, width);
-    // Grids show no intervals, which `--precision` asks for.
-    let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
+    let chosen = Columns::choose(sweep);
+    let grids = Grids::new(sweep, &chosen).filter(|_| !is_choice).and_then(|grids| grid::fit(grids, width));
     let tail_tables = outcome_tables::tail::sweep_tables(sweep);
     let tail_leads = !tail_tables.is_empty() && !sweep.columns.iter().any(|column| column.asked);
     if tail_leads {
         super::tail::write(&mut out, &tail_tables, width);
         out.push('\n');
     }
-    let displayed = write_metrics(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
+    let displayed = write_metrics(&mut out, sweep, &chosen, grids.as_ref(), is_choice, verbosity, width);
     if !tail_leads {
         super::tail::write(&mut out, &tail_tables, width);
     }
@@ -71,8 +74,9 @@ pub fn render_sweep(sweep: &SweepSummary, is_choice: bool, verbosity: Verbosity,
 pub(crate) fn render_sweep_outcomes(sweep: &SweepSummary, is_choice: bool, width: usize) -> String {
     let sweep = &*sweep.for_display();
     let mut out = String::new();
-    let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.is_complete());
-    write_metrics(&mut out, sweep, grids.as_ref(), is_choice, Verbosity::Summary, width);
+    let chosen = Columns::choose(sweep);
+    let grids = Grids::new(sweep, &chosen).filter(|_| !is_choice).and_then(|grids| grid::fit(grids, width));
+    write_metrics(&mut out, sweep, &chosen, grids.as_ref(), is_choice, Verbosity::Summary, width);
     super::collapse_blank_lines(&super::strip_styles(&out))
 }
 
@@ -101,6 +105,7 @@ pub(super) fn write_header(out: &mut String, sweep: &SweepSummary, is_choice: bo
 fn write_metrics(
     out: &mut String,
     sweep: &SweepSummary,
+    chosen: &Columns<'_>,
     grids: Option<&Grids<'_>>,
     is_choice: bool,
     verbosity: Verbosity,
@@ -111,19 +116,12 @@ fn write_metrics(
         Verbosity::Summary if has_custom_table(sweep) && sweep.settings.len() == 1 => DetailLevel::HarmsOnly,
         Verbosity::Summary => DetailLevel::Standard,
     };
-    if let Some(grids) = grids {
-        if verbosity == Verbosity::Summary {
-            return write_grids_and_columns(out, sweep, grids, width);
-        }
-        out.push_str(&grids_with_notes(sweep, grids, verbosity, width));
-        out.push('\n');
-    }
     let displayed = match verbosity {
-        _ if sweep.has_cases() => metric_tables::write_requested_columns(out, sweep, false, width),
+        _ if sweep.has_cases() => metric_tables::write_requested_columns(out, sweep, width),
         Verbosity::Summary if is_choice => {
             sheet::write(out, &best_setting_sheet(sweep), width);
             out.push('\n');
-            metric_tables::write_requested_columns(out, sweep, false, width)
+            metric_tables::write_requested_columns(out, sweep, width)
         }
         _ if sweep.settings.len() == 1 => {
             let table = outcome_tables::by_phase::setting_sheet(sweep, 0, contents);
@@ -139,10 +137,18 @@ fn write_metrics(
                 if sweep.has_show { &displayed } else { &[] },
                 width,
             );
-            write_in_order(out, sweep, &phases, &lines);
+            let is_requested = sweep.columns.iter().any(|column| column.asked);
+            out.push_str(&if is_requested { [lines, phases] } else { [phases, lines] }.join("\n"));
             [named_metrics, displayed].concat()
         }
-        _ => metric_tables::write_tables(out, sweep, contents, width),
+        Verbosity::Summary => write_tables(out, sweep, chosen, grids, width),
+        Verbosity::Details => {
+            if let Some(grids) = grids {
+                write_grids(out, grids, contents, width);
+                out.push('\n');
+            }
+            write_table(out, &sweep_sheet(sweep, chosen, contents), width)
+        }
     };
     if verbosity == Verbosity::Details {
         metric_tables::write_zero_note(out, &sweep.columns, width);
@@ -153,7 +159,7 @@ fn write_metrics(
 }
 
 /// Builds the table for the setting that `choose` recommends, or the best so far.
-fn best_setting_sheet(sweep: &SweepSummary) -> outcome_tables::Sheet {
+fn best_setting_sheet(sweep: &SweepSummary) -> Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
     // Suppress the legend's `--seeds` hint, because the `choose` command rejects that flag for stored results.
@@ -163,29 +169,45 @@ fn best_setting_sheet(sweep: &SweepSummary) -> outcome_tables::Sheet {
     table
 }
 
-fn write_grids_and_columns(out: &mut String, sweep: &SweepSummary, grids: &Grids<'_>, width: usize) -> Vec<Query> {
-    let mut table = String::new();
-    let displayed =
-        metric_tables::write_requested_columns(&mut table, sweep, grids.has_other_axes() && grids.is_complete(), width);
-    write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Summary, width), &table);
+/// Writes the named metrics, the client outcomes and the other metrics of several settings. Returns the metrics written.
+fn write_tables(
+    out: &mut String,
+    sweep: &SweepSummary,
+    chosen: &Columns<'_>,
+    grids: Option<&Grids<'_>>,
+    width: usize,
+) -> Vec<Query> {
+    let outcomes = grids.is_none().then(|| sweep_sheet(sweep, chosen, DetailLevel::Standard));
+    let mut named = metrics_sheet(sweep, &chosen.named);
+    let mut others = others_sheet(sweep, chosen);
+    for sheet in [&mut named, &mut others] {
+        sheet.legend.retain(|note| outcomes.as_ref().is_none_or(|outcomes| !outcomes.legend.contains(note)));
+    }
+
+    let mut displayed = write_table(out, &named, width);
+    metric_tables::write_settle_notes(out, &chosen.named, width);
+    out.push('\n');
+    if let Some(grids) = grids {
+        write_grids(out, grids, DetailLevel::Standard, width);
+    }
+    if let Some(outcomes) = &outcomes {
+        displayed.extend(write_table(out, outcomes, width));
+    }
+    out.push('\n');
+    displayed.extend(write_table(out, &others, width));
+    metric_tables::write_settle_notes(out, &chosen.others, width);
     displayed
 }
 
-fn grids_with_notes(sweep: &SweepSummary, grids: &Grids<'_>, verbosity: Verbosity, width: usize) -> String {
-    let mut text = grids.render();
-    sheet::write_notes(
-        &mut text,
-        &grids.legend(verbosity),
-        &outcome_tables::findings::for_grids(sweep, grids.is_complete()),
-        width,
-    );
-    text
+/// Writes a table, and returns its metrics.
+fn write_table(out: &mut String, table: &Sheet, width: usize) -> Vec<Query> {
+    sheet::write(out, table, width);
+    table.all_columns().flat_map(|column| column.queries.clone()).collect()
 }
 
-/// Writes the client outcomes and the named metrics, starting with whichever the sweep is about.
-fn write_in_order(out: &mut String, sweep: &SweepSummary, outcomes: &str, metrics: &str) {
-    let parts = if metric_tables::has_leading_columns(sweep) { [metrics, outcomes] } else { [outcomes, metrics] };
-    out.push_str(&parts.join("\n"));
+fn write_grids(out: &mut String, grids: &Grids<'_>, level: DetailLevel, width: usize) {
+    out.push_str(&grid::render(grids));
+    sheet::write_notes(out, &grids.legend(level), &grids.findings(), width);
 }
 
 pub(super) fn write_violated_steps(out: &mut String, sweep: &SweepSummary, verbosity: Verbosity, width: usize) {

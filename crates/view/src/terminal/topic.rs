@@ -41,10 +41,11 @@ impl TopicView {
 
         summary.columns = self.columns;
         summary.mechanisms.clear();
+        summary.varying.clear();
         if summary.settings.len() == 1 {
             metric_tables::write_sweep_metrics(&mut out, &summary, &[], width);
         } else {
-            metric_tables::write_requested_columns(&mut out, &summary, false, width);
+            metric_tables::write_requested_columns(&mut out, &summary, width);
         }
         if self.has_tail {
             tail::write(&mut out, &outcome_tables::tail::sweep_tables(&summary), width);

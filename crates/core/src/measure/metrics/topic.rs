@@ -89,6 +89,7 @@ const HINTS: TopicSpec = TopicSpec {
         (Metric::HintsPendingEnd, "Pending at the end"),
         (Metric::HintsTotal(HintTotal::Dropped), "Dropped: store full"),
         (Metric::HintsTotal(HintTotal::PastWindow), "Skipped: past hint window"),
+        (Metric::HintsHeldMax, "Largest backlog of a node"),
         (Metric::HintsDrainTime, "Time to clear the backlog"),
     ],
 };

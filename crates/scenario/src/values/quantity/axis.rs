@@ -6,7 +6,7 @@ use crate::values::scalars::{parse_duration, parse_rate, parse_size, parse_throu
 /// The unit of an axis's numeric values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AxisUnit {
-    /// The labels are plain numbers.
+    /// The labels are plain numbers or percentages.
     None,
     /// Durations.
     Ms,
@@ -36,6 +36,7 @@ impl AxisUnit {
     /// Returns the numeric value of `label`, if it has this unit.
     pub fn parse_value(self, label: &str) -> Option<f64> {
         let number = match self {
+            AxisUnit::None if label.ends_with('%') => parse_number(label).ok(),
             AxisUnit::None => label.parse().ok(),
             AxisUnit::Ms => parse_duration(label).ok().map(|span| span.as_ms()),
             AxisUnit::PerSecond => parse_rate(label).ok().map(|rate| rate.per_second()),
@@ -62,17 +63,12 @@ pub fn same_label(left: &str, right: &str) -> bool {
     left == right
         || equal(labels, str::parse::<u128>)
             .or_else(|| equal(labels, str::parse::<i128>))
-            .or_else(|| equal(labels, parse_label_number))
+            .or_else(|| equal(labels, |label| AxisUnit::None.parse_value(label).ok_or(())))
             .or_else(|| equal(labels, parse_duration))
             .or_else(|| equal(labels, parse_rate))
             .or_else(|| equal(labels, parse_size))
             .or_else(|| equal(labels, parse_throughput))
             .unwrap_or(false)
-}
-
-fn parse_label_number(label: &str) -> Result<f64, ()> {
-    let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.parse_value(label) };
-    number.ok_or(())
 }
 
 /// Finds the label that matches `query` exactly, or else the first one that denotes an equal quantity.

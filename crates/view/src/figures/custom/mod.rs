@@ -2,6 +2,7 @@
 
 mod baseline;
 mod cells;
+mod default_table;
 mod distributions;
 mod notes;
 mod outages;
@@ -130,7 +131,7 @@ fn build_drawing(
         axes.push((name.as_str(), distinct(labels).len()));
     }
 
-    let (mut options, omitted_note) = with_default_columns(options, numbers, &axes)?;
+    let (mut options, omitted_note) = with_default_columns(options, numbers, settings, &axes)?;
     let sole_topic = topics::single_topic(&options);
     if sole_topic.is_some() && axes.is_empty() {
         // A topic such as `hints` is drawn as a scorecard, which needs no x-axis. Parse the options as those of a
@@ -204,23 +205,17 @@ fn label_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&st
 fn with_default_columns(
     options: &FigureOptions,
     numbers: &MetricReader,
+    settings: Option<&Settings>,
     axes: &[(&str, usize)],
 ) -> Result<(FigureOptions, Option<String>), InputError> {
     if !options.y.is_empty() {
         return Ok((options.clone(), None));
     }
-    let (columns, has_show) = match numbers.files {
-        ResultFiles::Run(run) => (&run.values.columns, run.values.has_show),
-        ResultFiles::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
+    let names = match (numbers.files, settings) {
+        (ResultFiles::Run(run), _) => default_table::run_names(&run.values.columns),
+        (_, settings) => settings.map(default_table::sweep_names).unwrap_or_default(),
     };
-    let has_own_table = has_show && columns.iter().any(|column| column.asked);
-    let visible = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
-    let names = visible.map(|column| {
-        column
-            .query()
-            .map_or_else(|| format!("harms.{}.fraction {}", column.of, column.narrowed), |query| query.to_string())
-    });
-    let (y, rejected): (Vec<_>, Vec<_>) = names.partition(|name| {
+    let (y, rejected): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| {
         CustomFigure::from_options(&FigureOptions { y: vec![name.clone()], ..options.clone() }, axes, &numbers.parts)
             .is_ok()
     });

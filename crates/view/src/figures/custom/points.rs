@@ -115,7 +115,7 @@ fn dimension_axis(
     let names = distinct(values.clone());
     if !are_bars && let Some(numeric) = NumericAxis::from_labels(dimension.name(), &names) {
         let positions = values.map(|value| Some((numeric.position_of_label(value)?, None))).collect();
-        return (axis(numeric.label(), Scale::Linear, NumberFormat::Plain), SeriesStyle::Line, positions);
+        return (axis(numeric.label(), Scale::Linear, numeric.form), SeriesStyle::Line, positions);
     }
     let positions = values.map(|value| Some((names.iter().position(|name| name == value)? as f64, None))).collect();
     (axis(dimension.name(), Scale::Names(names), NumberFormat::Plain), SeriesStyle::Dots, positions)

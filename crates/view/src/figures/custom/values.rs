@@ -79,8 +79,12 @@ impl Values {
     ) -> Result<Values, LookupError> {
         let slices = numbers.slices(&figure.queries())?;
         let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
-        let cells_by_metric: Vec<_> =
+        let mut cells_by_metric: Vec<_> =
             figure.quantities().map(|metric| (metric, subject_cells(metric, subjects, &cells, numbers))).collect();
+        let has_intervals = settings.is_none_or(|settings| !settings.request.no_intervals);
+        if !has_intervals {
+            cells_by_metric.iter_mut().for_each(|(_, cells)| remove_intervals(cells));
+        }
         let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
         if let Some((metric, _)) =
             cells_by_metric.iter().find(|(metric, values)| metric.is_pooled() && values.iter().any(is_median))
@@ -99,11 +103,14 @@ impl Values {
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
             let ratios = figure.y.iter().map(|metric| baseline.ratios(metric, subjects, &slices, &cells, &mut notes));
-            let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
+            let mut ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
+            if !has_intervals {
+                ratios.iter_mut().for_each(|cells| remove_intervals(cells));
+            }
             // Absolute values appear beside ratios only in a table, or for a metric that is not in `y`.
             let has_both = figure.kind == FigureKind::Table || cells_by_metric.len() > ratios.len();
-            statistic =
-                format!("{} {}", if has_both { &statistic } else { "" }, baseline.description(&ratios)).trim().into();
+            let description = if has_intervals { baseline.description(&ratios) } else { String::new() };
+            statistic = format!("{} {description}", if has_both { &statistic } else { "" }).trim().into();
             relative = Some((baseline.label, ratios));
         }
         let notes = distinct(notes.iter().map(String::as_str));
@@ -130,6 +137,12 @@ impl Values {
     /// Returns the plotted values of the metric at index `y`: its ratios if there is a baseline.
     pub(super) fn plotted(&self, y: usize) -> &[Cell] {
         self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
+    }
+}
+
+fn remove_intervals(cells: &mut [Cell]) {
+    for cell in cells {
+        cell.interval = None;
     }
 }
 

@@ -297,13 +297,23 @@ fn write_reasons(
         reasons.push((verdict, reason));
     }
 
-    for (verdict, reason) in reasons.iter().take(verbosity.item_limit(REASONS_MAX)) {
+    // The worst verdicts come first, because they decide the status.
+    reasons.sort_by_key(|(verdict, _)| std::cmp::Reverse(verdict.held));
+    let omitted = reasons.split_off(reasons.len().min(verbosity.item_limit(REASONS_MAX)));
+    for (verdict, reason) in &reasons {
         let (color, symbol) = verdict_symbol(verdict.held);
         let text = format!("{}: {reason}", sweep.setting_name(verdict.setting));
         write_paragraph(out, &format!("      {color}{symbol}{RESET} "), 8, &text, width, "");
     }
-    if let omitted_count @ 1.. = reasons.len().saturating_sub(verbosity.item_limit(REASONS_MAX)) {
-        let _ = writeln!(out, "      {DIM}and {}{RESET}", pluralize(omitted_count, "more setting"));
+    for alike in omitted.chunk_by(|left, right| left.0.held == right.0.held) {
+        let word = match alike[0].0.held {
+            Verdict::Broken => "violated",
+            Verdict::NotJudged => "inconclusive",
+            Verdict::Held => "passed",
+        };
+        let is_listed = reasons.iter().any(|(verdict, _)| verdict.held == alike[0].0.held);
+        let settings = pluralize(alike.len(), if is_listed { "more setting" } else { "setting" });
+        let _ = writeln!(out, "      {DIM}and {word} in {settings}{RESET}");
     }
 }
 

@@ -39,8 +39,8 @@ impl<'a> PanelGrid<'a> {
     }
 
     /// Adds `points` to the line in the curve's panel that has the name of `line`. The panel is added even without
-    /// points, so that phases have the same columns.
-    pub(super) fn add(&mut self, curve: &Curve, line: Line, points: &[Point]) {
+    /// points, so that phases have the same columns. Their markers are hollow if the setting `has_failures`.
+    pub(super) fn add(&mut self, curve: &Curve, line: Line, points: &[Point], has_failures: bool) {
         let panel = self.panel(curve);
         if points.is_empty() {
             return;
@@ -48,7 +48,7 @@ impl<'a> PanelGrid<'a> {
         let index = find_or_push(&mut panel.lines, |other| other.name == line.name, || line.clone());
         let dots = &mut panel.lines[index].dots;
         for point in points {
-            let dot = Dot { is_hollow: point.marked_failure_rate.is_some(), ..Dot::from(point.clone()) };
+            let dot = Dot { is_hollow: has_failures, ..Dot::from(point.clone()) };
             dots.insert(dots.partition_point(|dot| dot.point.x <= point.x), dot);
         }
     }
@@ -67,10 +67,14 @@ impl<'a> PanelGrid<'a> {
         &mut panels[index]
     }
 
-    /// Puts the rows in the order of the phases. The first measure may lack some of them.
-    pub(super) fn sort_rows(&mut self) {
+    /// Puts the rows in the order of the phases, which the first measure may lack. The row of whole runs comes last,
+    /// unless it `has_named_metrics`.
+    pub(super) fn sort_rows(&mut self, has_named_metrics: bool) {
         let titles = Window::PHASES.map(|window| self.row_title(window));
-        self.rows.sort_by_key(|row| titles.iter().position(|title| *title == row.title).unwrap_or(titles.len()));
+        self.rows.sort_by_key(|row| {
+            let phase = titles.iter().position(|title| *title == row.title);
+            if has_named_metrics { phase } else { phase.or(Some(titles.len())) }
+        });
     }
 
     fn row_title(&self, window: Window) -> String {

@@ -4,7 +4,7 @@ mod curves;
 mod grid;
 mod ranking;
 
-use curves::Curve;
+use curves::{Curve, Curves};
 use dynamo_sim_campaign::statistics::{Cell, Statistic};
 use dynamo_sim_plot::facets::{Facets, LabelPlacement, Line, LineKind};
 use dynamo_sim_plot::figure::{Axis, Scale};
@@ -16,6 +16,7 @@ use super::notes::point_notes;
 use super::values::Values;
 use super::{Subject, points, zeros};
 use crate::cell::{cells_agree, with_stored_interval};
+use crate::columns::worst_clients::widest_gap;
 use crate::figures::common::{SERIES_MAX, distinct, lowercase_first};
 use crate::figures::metric::choose_sweep_axis_scale;
 use crate::figures::numeric_axis::NumericAxis;
@@ -54,11 +55,16 @@ pub(in crate::figures) fn figure(settings: &Settings) -> Option<Facets> {
         return None;
     }
 
-    let mut curves = curves::select(settings);
+    let Curves { mut curves, unchanged } = Curves::new(settings);
     let cells: Vec<_> = curves.iter().map(|curve| curve.cells(settings)).collect();
     let omitted = ranking::keep_best_panels(&mut curves, &cells);
     let mut notes = curves::notes(settings, &curves);
     notes.extend(omitted);
+    if !unchanged.is_empty() {
+        notes.push(format!("Unchanged: {}.", unchanged.join("; ")));
+    }
+    let gap = widest_gap(&settings.files.values, |number| settings.find(number).is_some());
+    notes.extend(gap.map(|gap| gap.describe(&settings.files.values).replace('`', "")));
     let figure = CustomFigure {
         y: curves.iter().map(|curve| curve.quantity.clone()).collect(),
         topics: Vec::new(),
@@ -91,11 +97,12 @@ pub(in crate::figures) fn figure(settings: &Settings) -> Option<Facets> {
             } else {
                 (line_name.clone(), settings.style_for_axes(setting, &other_axes))
             };
-            grid.add(curve, Line { name, style, is_pale: false, kind, dots: Vec::new() }, &trace.points);
+            let line = Line { name, style, is_pale: false, kind, dots: Vec::new() };
+            grid.add(curve, line, &trace.points, setting.has_failures_in(curve.window.key()));
         }
     }
 
-    grid.sort_rows();
+    grid.sort_rows(curves[0].relevance == ranking::Relevance::Requested);
     let y = grid.fitted_axes();
     notes.extend(grid.arrow_note());
     let positions = content.traces.iter().flat_map(|trace| &trace.points).map(|point| point.x);
@@ -140,7 +147,7 @@ fn follow_table(curve: &Curve, subjects: &[Subject], cells: &mut [Cell]) -> Vec<
         return notes.iter().map(|note| format!("{panel}: {}", lowercase_first(note))).collect();
     };
     for (cell, table_cell) in cells.iter_mut().zip(table_cells) {
-        *cell = if curve.covers_all_clients { with_stored_interval(*table_cell, cell) } else { *table_cell };
+        *cell = with_stored_interval(*table_cell, cell);
     }
     Vec::new()
 }

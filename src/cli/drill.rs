@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::output::{CliError, input_error, is_stderr_terminal, print_message, write_and_print_path};
+use super::output::{CliError, input_error, is_stderr_terminal, print_message, print_paths};
 use super::{CommonOptions, sweep};
 use crate::{Drills, Plan};
 
@@ -51,7 +51,8 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, CliError> {
                 print_message(&format!("note: {omission}"));
             }
         }
-        return write_and_print_path(path, drills.json(data_dir.as_deref())?);
+        scenario.write_copy(path, drills.json(data_dir.as_deref())?)?;
+        return print_paths([path]);
     }
     if !common.results.quiet && !resume && !dry_run {
         print_cost_estimate(&drills, &plan)?;

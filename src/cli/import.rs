@@ -103,13 +103,14 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, CliError> {
     options.remote_round_trip = remote_round_trip;
     options.set = set;
     crate::check_overwrite(&out, &files)?;
+    let sources = files.iter().map(PathBuf::from).collect();
     let files: Vec<InputFile> = files.iter().map(|file| load::read_input_file(file)).collect::<Result<_, _>>()?;
     let import = Import::new(&files, &options)?;
     if out.as_os_str() == "-" {
         print_message(&import.text(terminal_width()));
         return print_data(import.scenario_json().as_bytes());
     }
-    import.save(&out, force)?;
+    import.save_as_copy_of(sources, &out, force)?;
     print_styled(&import.text(terminal_width()))?;
     print_message(&format!("scenario written to {}", out.display()));
     match import.fit_command(&out) {

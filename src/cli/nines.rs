@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 use super::host::{ProgressMode, TerminalHost};
 use super::options::{JobsOption, ResultOptions};
-use super::output::{CliError, print_data, print_message, print_styled, terminal_width};
+use super::output::{CliError, print_data, print_styled, terminal_width};
 use super::{EXIT_OK, load};
 use crate::{Seeds, parse};
 
@@ -58,13 +58,9 @@ pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, CliError> {
     }
 
     let host = TerminalHost::new(jobs.count, ProgressMode::Aggregate);
-    let note = |text: &str| {
-        if !results.quiet {
-            print_message(text);
-        }
-    };
-    let (nines, path) = host
-        .run(scenario, |scenario| scenario.nines_into_with_notes(results.out.as_deref(), results.existing(), &note))?;
+    let (nines, path) = host.run(scenario, |scenario| {
+        scenario.nines_into_with_notes(results.out.as_deref(), results.existing(), !results.quiet)
+    })?;
     match format {
         NinesFormat::Text if results.quiet => Ok(EXIT_OK),
         NinesFormat::Text => {

@@ -13,4 +13,6 @@ mod replaced_files;
 mod signals;
 mod suite_failures;
 mod suites;
+#[cfg(target_os = "linux")]
+mod system_faults;
 mod windows_shells;

@@ -20,7 +20,7 @@ const STALE: &str = r#"{ "version": 2, "duration": "300ms", "chaos": ["pause"], 
   "clients": [ { "count": 3, "rate": "500/s", "keys": 1, "mix": { "get": 1, "put": 1 } } ] }"#;
 
 /// The commands that write, each after those whose output it reads.
-const COMMANDS: [&str; 18] = [
+pub(super) const COMMANDS: [&str; 18] = [
     "run healthy.json --history -o run",
     "sweep healthy.json --seeds 2 --long -o sweep",
     "sweep healthy.json --seeds 2 --shard 1/1 -o shard",
@@ -41,7 +41,7 @@ const COMMANDS: [&str; 18] = [
     "run healthy.json stale.json -o suite",
 ];
 
-fn project() -> Folder {
+pub(super) fn project() -> Folder {
     folder(&[
         ("healthy.json", HEALTHY),
         ("stale.json", STALE),
@@ -51,7 +51,7 @@ fn project() -> Folder {
 }
 
 /// Returns the contents of all finished files below `directory`.
-fn finished_files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(super) fn finished_files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for path in entries(directory) {
         if path.is_dir() {
@@ -64,13 +64,13 @@ fn finished_files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// Runs a command, whatever its verdict.
-fn write(project: &Folder, command: &str) {
+pub(super) fn write(project: &Folder, command: &str) {
     let output = project.run(&command.replace('\'', ""));
     assert!([0, 1, 3].contains(&status(&output)), "{command}: {}", combined_output(&output));
 }
 
 /// Returns the command with the option that allows it to replace its files.
-fn forced(command: &str) -> String {
+pub(super) fn forced(command: &str) -> String {
     if command.starts_with("check") { command.into() } else { format!("{command} --force") }
 }
 

@@ -5,6 +5,7 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use super::permissions;
 use super::untrusted::{self, PARTIAL};
 
 /// An error writing results.
@@ -47,29 +48,45 @@ pub fn output_error(path: &Path) -> impl Fn(io::Error) -> OutputError {
 
 /// Writes a file whose name the program chose. Unlike [`write_new`], this also replaces a pipe or device.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
-    StagedFile::with_bytes(path, bytes)?.publish()
+    StagedFile::with_bytes(path, bytes, &[])?.publish()
 }
 
 /// A file under its temporary name. It is removed when dropped, unless it has been published.
 #[derive(Debug)]
 pub(super) struct StagedFile {
     path: PathBuf,
+    temporary: PathBuf,
     is_published: bool,
 }
 
 impl StagedFile {
     /// Creates the temporary file for `path`. It gets the permissions of the file that it will replace.
     pub(crate) fn create(path: &Path) -> Result<(StagedFile, fs::File), OutputError> {
-        let file = create(&partial_path(path)).map_err(output_error(path))?;
-        #[cfg(unix)]
-        copy_permissions(path, &file);
-        Ok((StagedFile { path: path.into(), is_published: false }, file))
+        // Another process may be writing the same file, so an existing temporary name is never reused.
+        let mut temporary = partial_path(path);
+        let mut number = 1_u64;
+        let file = loop {
+            match fs::File::create_new(&temporary) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                    number += 1;
+                    temporary = partial_path(&path.with_added_extension(number.to_string()));
+                }
+                created => break created.map_err(output_error(path))?,
+            }
+        };
+        if let Some(original) = path.symlink_metadata().ok().filter(fs::Metadata::is_file) {
+            permissions::copy(&original, &file);
+        }
+        Ok((StagedFile { path: path.into(), temporary, is_published: false }, file))
     }
 
-    /// Writes the temporary file for `path`, and syncs it to disk.
-    pub(crate) fn with_bytes(path: &Path, bytes: &[u8]) -> Result<StagedFile, OutputError> {
+    /// Writes the temporary file for `path`, and syncs it to disk. It is no more readable than any of the `sources`.
+    pub(crate) fn with_bytes(path: &Path, bytes: &[u8], sources: &[PathBuf]) -> Result<StagedFile, OutputError> {
         let (staged, mut file) = StagedFile::create(path)?;
-        file.write_all(bytes).and_then(|()| file.sync_all()).map_err(output_error(path))?;
+        for source in sources.iter().filter_map(|source| source.metadata().ok()).filter(fs::Metadata::is_file) {
+            permissions::restrict(&source, &file);
+        }
+        file.write_all(bytes).and_then(|()| sync(&file)).map_err(output_error(path))?;
         Ok(staged)
     }
 
@@ -80,7 +97,7 @@ impl StagedFile {
 
     /// Renames the file to its final name.
     pub(crate) fn publish(mut self) -> Result<(), OutputError> {
-        fs::rename(partial_path(&self.path), &self.path).map_err(output_error(&self.path))?;
+        fs::rename(&self.temporary, &self.path).map_err(output_error(&self.path))?;
         self.is_published = true;
         Ok(())
     }
@@ -90,38 +107,43 @@ impl Drop for StagedFile {
     fn drop(&mut self) {
         if !self.is_published {
             // Ignore a failure, since the error that abandoned the file is the useful one.
-            let _ = fs::remove_file(partial_path(&self.path));
+            let _ = fs::remove_file(&self.temporary);
         }
     }
 }
 
-/// Gives `file` the group and mode of the regular file at `original`, if there is one. Errors are ignored, because some
-/// file systems have no permissions.
-#[cfg(unix)]
-fn copy_permissions(original: &Path, file: &fs::File) {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
-
-    let Some(original) = original.symlink_metadata().ok().filter(fs::Metadata::is_file) else { return };
-    let mut mode = original.mode() & 0o777;
-    if fchown(file, None, Some(original.gid())).is_err() {
-        // The file stays in another group, which must get no more access than all other users.
-        mode &= 0o707 | (mode & 0o007) << 3;
+/// Syncs a file to disk, if its file system can. Some network shares cannot.
+pub(super) fn sync(file: &fs::File) -> io::Result<()> {
+    /// `ENOTSUP`, which differs from `EOPNOTSUPP` only on macOS.
+    const MACOS_NOT_SUPPORTED: i32 = 45;
+    match file.sync_all() {
+        Err(error) if matches!(error.kind(), io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput) => Ok(()),
+        Err(error) if cfg!(target_os = "macos") && error.raw_os_error() == Some(MACOS_NOT_SUPPORTED) => Ok(()),
+        synced => synced,
     }
-    let _ = file.set_permissions(fs::Permissions::from_mode(mode));
 }
 
 /// A file waiting to be written.
 pub struct NewFile {
     pub path: PathBuf,
     pub bytes: Vec<u8>,
+    /// The user's files whose contents this one repeats. It becomes no more readable than they are.
+    pub sources: Vec<PathBuf>,
+}
+
+impl NewFile {
+    pub fn new(path: impl Into<PathBuf>, bytes: impl Into<Vec<u8>>) -> NewFile {
+        NewFile { path: path.into(), bytes: bytes.into(), sources: Vec::new() }
+    }
 }
 
 /// Like [`replace`], for a group of files. None gets its final name until all are on disk, so a full disk leaves the
 /// earlier files unchanged.
 pub fn replace_all<'a>(files: impl IntoIterator<Item = &'a NewFile>) -> Result<(), OutputError> {
     // Derived scenarios may share the copy of a data file.
-    let files: BTreeMap<&Path, &[u8]> = files.into_iter().map(|file| (&*file.path, &*file.bytes)).collect();
-    let staged: Result<Vec<_>, _> = files.iter().map(|(path, bytes)| StagedFile::with_bytes(path, bytes)).collect();
+    let files: BTreeMap<&Path, &NewFile> = files.into_iter().map(|file| (&*file.path, file)).collect();
+    let staged: Result<Vec<_>, _> =
+        files.values().map(|file| StagedFile::with_bytes(&file.path, &file.bytes, &file.sources)).collect();
     staged?.into_iter().try_for_each(StagedFile::publish)
 }
 
@@ -136,7 +158,10 @@ pub fn write_batch(files: &[NewFile]) -> Result<(), OutputError> {
 /// Marks a file as the best result so far of an interrupted search. The mark is a copy named `FILE.best.partial`. The
 /// next write of the file removes the mark, and an edit invalidates it because the two then differ.
 pub fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
-    if is_stream(&file.path) { Ok(()) } else { replace(&provisional_marker_path(&file.path), &file.bytes) }
+    if is_stream(&file.path) {
+        return Ok(());
+    }
+    StagedFile::with_bytes(&provisional_marker_path(&file.path), &file.bytes, &file.sources)?.publish()
 }
 
 fn provisional_marker_path(path: &Path) -> PathBuf {
@@ -151,7 +176,7 @@ pub fn is_provisional(path: &Path) -> bool {
 }
 
 /// Returns the temporary path used while `path` is being written.
-fn partial_path(path: &Path) -> PathBuf {
+pub(super) fn partial_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(PARTIAL);
     name.into()
@@ -209,10 +234,10 @@ mod tests {
     #[test]
     fn file_is_provisional_until_edited_or_rewritten() {
         let directory = tempfile::tempdir().unwrap();
-        let files = [NewFile { path: directory.path().join("a"), bytes: b"best".into() }];
+        let files = [NewFile::new(directory.path().join("a"), "best")];
         let path = &files[0].path;
         write_batch(&files).and_then(|()| mark_provisional(&files[0])).unwrap();
-        let failing = [path.clone(), path.join("below")].map(|path| NewFile { path, bytes: Vec::new() });
+        let failing = [path.clone(), path.join("below")].map(|path| NewFile::new(path, ""));
         assert!(write_batch(&failing).is_err() && is_provisional(path));
         fs::write(path, "mine").unwrap();
         assert!(!is_provisional(path));

@@ -28,6 +28,7 @@ pub mod ongoing;
 pub mod outcomes;
 mod overrides;
 mod overview;
+mod permissions;
 mod phases;
 mod provenance;
 mod random_faults;

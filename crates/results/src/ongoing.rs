@@ -104,7 +104,7 @@ impl OpenSweep {
         permission: Permission<'_>,
     ) -> Result<OpenSweep, OutputError> {
         let runs = Provenance::with_data(header.clone(), campaign);
-        let directory = RunDir::prepare_with_provenance(path, &runs, permission)?;
+        let directory = RunDir::prepare(path, &runs, permission)?;
         directory.remove(REPORT)?;
         let journal_path = path.join(journal::NAME);
         let codec = Codec::for_campaign(campaign);
@@ -138,8 +138,8 @@ impl OpenSweep {
         // If the journal matches, these runs were already allowed to write here. It is safe to assume that for now,
         // because nothing is overwritten until the journal has been checked below.
         let is_blank = journal::read_provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
-        let permission = if is_blank { options.permission } else { Permission::OverwriteAll };
-        let directory = RunDir::prepare_with_provenance(path, &runs, permission)?;
+        let permission = if is_blank { options.permission } else { Permission::Continue };
+        let directory = RunDir::prepare(path, &runs, permission)?;
         let mut codec = Codec::for_campaign(campaign);
         let mut aggregate = Aggregate::default();
         let differs = |found: &Provenance| {
@@ -272,7 +272,7 @@ pub fn quarantine_headerless_journal(path: &Path, runs: &Provenance) -> Result<b
     if !journal_path.is_file() || !journal::has_zeroed_header(&journal_path) {
         return Ok(false);
     }
-    let _lock = RunDir::prepare_with_provenance(path, runs, Permission::OverwriteAll)?;
+    let _lock = RunDir::prepare(path, runs, Permission::Continue)?;
     let renamed = std::fs::rename(&journal_path, path.join(QUARANTINED_JOURNAL));
     renamed.map(|()| true).map_err(|error| OutputError { path: journal_path, reason: error.to_string() })
 }

@@ -190,6 +190,11 @@ impl Provenance {
         self.build() == Build::current() && self.partial.is_none()
     }
 
+    /// Returns the metrics, series and histograms that the runs recorded on request.
+    pub fn recorded(&self) -> &[String] {
+        &self.recorded
+    }
+
     /// Returns whether the runs recorded this metric, series or histogram on request.
     pub fn has_recorded(&self, name: &str) -> bool {
         self.recorded.iter().any(|recorded| recorded == name)

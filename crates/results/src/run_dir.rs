@@ -1,128 +1,50 @@
-//! Writes a results directory. It is checked for writability before the simulation.
-//!
-//! All files are first written under temporary names and synced to disk, so a failed write leaves earlier results
-//! unchanged. The manifest comes last and lists all other files. Once it is on disk, they are renamed.
+//! Writes the directory of a run or a sweep. The manifest comes last, and lists all other files with their hashes.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufWriter, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use dynamo_sim_data::encoding::Named;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::files::{self, OutputError, StagedFile, output_error};
-use super::folders::replacement::{FORCE, FolderContents, Permission};
-use super::lock::DirectoryLock;
+use super::folders::{FolderContents, FolderWriter, Permission};
 pub use super::manifest::MANIFEST;
 use super::manifest::{FORMAT, MESSAGE_REVISION, ManifestFile};
-use super::provenance::{BUILD, Build, Header, Provenance, program};
+use super::provenance::{BUILD, Provenance, program};
 pub use super::stored::{StoredResults, sealed};
-use super::unfinished;
 
-/// A results directory that this process has locked for writing. The operating system releases the lock even if the
-/// process is killed.
+/// A results directory that this process has locked for writing.
 #[derive(Debug)]
 pub struct RunDir {
-    path: PathBuf,
+    folder: FolderWriter,
     runs: Provenance,
-    /// The files that are waiting for the manifest, with their names and hashes. They are dropped before the lock.
-    staged: Vec<(String, u128, StagedFile)>,
-    _lock: DirectoryLock,
-    /// The files of earlier results, manifest first.
-    stale_files: Vec<String>,
-    /// The other build whose results were in the directory, and the path of their backup.
-    backup: Option<(Build, PathBuf)>,
-    /// Descriptions of the other runs that were in the directory.
-    pub losses: Vec<String>,
-}
-
-/// Which existing contents of a directory may be replaced by new results.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum OverwritePolicy {
-    /// The directory must be empty, or hold earlier results of the same runs.
-    Begin,
-    /// Any contents may be overwritten.
-    Overwrite,
-}
-
-impl OverwritePolicy {
-    pub fn permission(self) -> Permission<'static> {
-        match self {
-            OverwritePolicy::Begin => Permission::SameRuns { force_advice: FORCE },
-            OverwritePolicy::Overwrite => Permission::OverwriteAll,
-        }
-    }
+    /// The hash of each file written so far.
+    hashes: Vec<(String, u128)>,
 }
 
 impl RunDir {
-    /// Creates the directory if needed, locks it, and checks that it is writable.
+    /// Opens the directory for `runs`.
     ///
     /// # Errors
-    /// Fails if `path` is a file, cannot be created or written, or is locked by another process. Unless `policy` allows
-    /// overwriting, also fails if it holds anything but earlier results of the same runs. Another build's results for
-    /// the same scenario are backed up instead.
-    pub fn prepare(path: &Path, runs: &Header, policy: OverwritePolicy) -> Result<RunDir, OutputError> {
-        RunDir::prepare_with_provenance(path, &runs.clone().into(), policy.permission())
+    /// See [`FolderWriter::open`].
+    pub fn prepare(path: &Path, runs: &Provenance, permission: Permission<'_>) -> Result<RunDir, OutputError> {
+        let read = || FolderContents::for_runs(path, runs, permission);
+        let folder = FolderWriter::open(path, runs.identity(), permission, read)?;
+        Ok(RunDir { folder, runs: runs.clone(), hashes: Vec::new() })
     }
 
-    /// Like [`RunDir::prepare`], but also compares and records the data files.
-    pub fn prepare_with_provenance(
-        path: &Path,
-        runs: &Provenance,
-        permission: Permission<'_>,
-    ) -> Result<RunDir, OutputError> {
-        let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
-        let wrap_io_error = |error: std::io::Error| fail(error.to_string());
-        if path.exists() && !path.is_dir() {
-            return Err(fail("expected a directory, found a file".into()));
-        }
-        fs::create_dir_all(path).map_err(wrap_io_error)?;
-        let Some(lock) = DirectoryLock::acquire(path) else {
-            return Err(fail("another process is writing results here; use --out to choose another directory".into()));
-        };
-
-        let contents = FolderContents::read(path, runs)?;
-        contents.check_permission(permission)?;
-        let probe = path.join("writable.partial");
-        files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(wrap_io_error)?;
-        let backup = contents.back_up_other_build(permission)?;
-
-        Ok(RunDir {
-            path: path.to_path_buf(),
-            _lock: lock,
-            runs: runs.clone(),
-            staged: Vec::new(),
-            losses: contents.describe_losses(),
-            stale_files: contents.files_to_remove,
-            backup,
-        })
-    }
-
-    /// Returns the other build whose results were in the directory, and the path of their backup.
-    pub fn backup(&self) -> Option<&(Build, PathBuf)> {
-        self.backup.as_ref()
+    pub fn folder(&self) -> &FolderWriter {
+        &self.folder
     }
 
     /// Adds a file that is complete under its temporary name. The manifest comes last and completes the directory.
     fn add(&mut self, name: &str, hash: u128, file: StagedFile) -> Result<(), OutputError> {
-        self.staged.push((name.into(), hash, file));
-        if name == MANIFEST { self.publish() } else { Ok(()) }
-    }
-
-    /// Replaces the earlier results with the staged files. No manifest exists meanwhile, so old and new are never read
-    /// together.
-    fn publish(&mut self) -> Result<(), OutputError> {
-        let staged = std::mem::take(&mut self.staged);
-        let names = staged.iter().map(|(name, ..)| name).chain(&self.stale_files);
-        unfinished::write_list(&self.path, &self.runs, names)?;
-        for name in &self.stale_files {
-            self.remove(name)?;
-        }
-        for (_, _, file) in staged {
-            file.publish()?;
-        }
-        self.remove(unfinished::NAME)
+        self.hashes.push((name.into(), hash));
+        self.hashes.sort();
+        self.folder.add(name, file);
+        if name == MANIFEST { self.folder.publish() } else { Ok(()) }
     }
 
     /// Removes a file if it exists.
@@ -130,13 +52,12 @@ impl RunDir {
     /// # Errors
     /// Fails if the file cannot be removed.
     pub fn remove(&self, name: &str) -> Result<(), OutputError> {
-        let path = self.path.join(name);
-        files::remove(&path).map_err(output_error(&path))
+        self.folder.remove(name)
     }
 
     /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
-        &self.path
+        self.folder.path()
     }
 
     /// Returns the provenance of the runs being written.
@@ -149,7 +70,7 @@ impl RunDir {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
-        self.add(name, xxh3_128(bytes), StagedFile::with_bytes(&self.path.join(name), bytes)?)
+        self.add(name, xxh3_128(bytes), StagedFile::with_bytes(&self.folder.clear_path(name)?, bytes, &[])?)
     }
 
     /// Starts a file that is written incrementally during a run. It is removed unless it is passed to [`RunDir::keep`].
@@ -157,7 +78,7 @@ impl RunDir {
     /// # Errors
     /// See [`RunDir::write`].
     pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
-        let (staged, file) = StagedFile::create(&self.path.join(name))?;
+        let (staged, file) = StagedFile::create(&self.folder.clear_path(name)?)?;
         Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new(), staged })
     }
 
@@ -166,8 +87,8 @@ impl RunDir {
     /// # Errors
     /// Fails like [`RunDir::write`], or if `written` is an error.
     pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
-        let PartialFile { mut file, hash, staged } = written.map_err(output_error(&self.path.join(name)))?;
-        file.flush().and_then(|()| file.get_ref().sync_all()).map_err(output_error(staged.path()))?;
+        let PartialFile { mut file, hash, staged } = written.map_err(output_error(&self.path().join(name)))?;
+        file.flush().and_then(|()| files::sync(file.get_ref())).map_err(output_error(staged.path()))?;
         drop(file);
         self.add(name, hash.digest128(), staged)
     }
@@ -191,20 +112,13 @@ impl RunDir {
     /// # Errors
     /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
-        self.write(MANIFEST, manifest.render(&self.runs, &self.hashes()).as_bytes())
+        self.write(MANIFEST, manifest.render(&self.runs, &self.hashes).as_bytes())
     }
 
     /// Like [`RunDir::finish`], with the manifest of other results whose files have been copied here.
     pub fn finish_like(&mut self, original: &ManifestFile) -> Result<(), OutputError> {
-        let manifest = ManifestFile { files: file_list(&self.hashes()), xxh3: None, ..original.clone() };
+        let manifest = ManifestFile { files: file_list(&self.hashes), xxh3: None, ..original.clone() };
         self.write(MANIFEST, sealed(&manifest).as_bytes())
-    }
-
-    /// Returns the hashes of the files written so far, sorted by name.
-    fn hashes(&self) -> Vec<(String, u128)> {
-        let mut hashes: Vec<_> = self.staged.iter().map(|(name, hash, _)| (name.clone(), *hash)).collect();
-        hashes.sort();
-        hashes
     }
 }
 
@@ -276,9 +190,12 @@ impl Write for PartialFile {
 mod tests {
     use super::files::sorted_entries;
     use super::*;
+    use crate::provenance::Header;
 
-    fn test_header(scenario_hash: &str, seed: u64) -> Header {
-        Header::new(scenario_hash.into(), (seed, seed), None)
+    const SAME_RUNS: Permission<'_> = Permission::SameRuns { force_advice: "--force" };
+
+    fn test_runs(scenario_hash: &str, seed: u64) -> Provenance {
+        Header::new(scenario_hash.into(), (seed, seed), None).into()
     }
 
     fn manifest_for(scenario_hash: &str) -> Manifest<'_> {
@@ -289,12 +206,12 @@ mod tests {
     fn old_results_are_kept_until_manifest_is_written() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &test_runs("abc", 1), SAME_RUNS).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         drop(run);
-        let mut second_run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin)
-            .expect("the same scenario may run again");
+        let mut second_run =
+            RunDir::prepare(path, &test_runs("abc", 1), SAME_RUNS).expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
         second_run.write("b.csv", b"x\n").expect("it can be written");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "b.csv.partial", "manifest.json"]);
@@ -306,7 +223,7 @@ mod tests {
     fn manifest_lists_written_files() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("results/run-1");
-        let mut run = RunDir::prepare(&path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(&path, &test_runs("abc", 1), SAME_RUNS).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         assert_eq!(sorted_entries(&path).expect("it is there"), ["a.csv", "manifest.json"]);
@@ -318,7 +235,7 @@ mod tests {
     fn any_changed_byte_is_detected() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &test_runs("abc", 1), SAME_RUNS).expect("it can be made");
         run.write("a.csv", b"x\n1\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         let is_refused = || StoredResults::open(path).and_then(|stored| stored.verify("a.csv")).is_err();
@@ -344,29 +261,26 @@ mod tests {
     fn other_results_are_refused_without_force() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin)
+        RunDir::prepare(path, &test_runs("abc", 1), SAME_RUNS)
             .expect("it is empty")
             .finish(&manifest_for("abc"))
             .expect("it can be written");
-        assert!(
-            RunDir::prepare(path, &test_header("abc", 1), OverwritePolicy::Begin).is_ok(),
-            "the same scenario may run again"
-        );
-        let error = RunDir::prepare(path, &test_header("def", 1), OverwritePolicy::Begin)
-            .expect_err("another scenario's results are there");
+        assert!(RunDir::prepare(path, &test_runs("abc", 1), SAME_RUNS).is_ok(), "the same scenario may run again");
+        let error =
+            RunDir::prepare(path, &test_runs("def", 1), SAME_RUNS).expect_err("another scenario's results are there");
         assert!(error.reason.contains("--force"), "{error}");
-        let error = RunDir::prepare(path, &test_header("abc", 2), OverwritePolicy::Begin)
-            .expect_err("another seed's results are there");
+        let error =
+            RunDir::prepare(path, &test_runs("abc", 2), SAME_RUNS).expect_err("another seed's results are there");
         assert!(error.reason.contains("different seeds") && error.reason.contains("--out"), "{error}");
-        let shard = Header { shard: Some((1, 2)), ..test_header("abc", 1) };
-        assert!(RunDir::prepare(path, &shard, OverwritePolicy::Begin).is_err(), "a shard is not the whole");
-        assert!(RunDir::prepare(path, &test_header("def", 1), OverwritePolicy::Overwrite).is_ok());
+        let shard = Header::new("abc".into(), (1, 1), Some((1, 2))).into();
+        assert!(RunDir::prepare(path, &shard, SAME_RUNS).is_err(), "a shard is not the whole");
+        assert!(RunDir::prepare(path, &test_runs("def", 1), Permission::OverwriteAll).is_ok());
     }
 
     #[test]
     fn only_one_process_may_write_at_a_time() {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let prepare = || RunDir::prepare(directory.path(), &test_header("abc", 1), OverwritePolicy::Overwrite);
+        let prepare = || RunDir::prepare(directory.path(), &test_runs("abc", 1), Permission::OverwriteAll);
         let first = prepare().expect("it is free");
         let error = prepare().expect_err("it is not free");
         assert!(error.reason.contains("another process"), "{error}");
@@ -379,7 +293,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("file");
         fs::write(&path, b"").expect("it can be written");
-        assert!(RunDir::prepare(&path, &test_header("abc", 1), OverwritePolicy::Overwrite).is_err());
-        assert!(RunDir::prepare(&path.join("below"), &test_header("abc", 1), OverwritePolicy::Overwrite).is_err());
+        assert!(RunDir::prepare(&path, &test_runs("abc", 1), Permission::OverwriteAll).is_err());
+        assert!(RunDir::prepare(&path.join("below"), &test_runs("abc", 1), Permission::OverwriteAll).is_err());
     }
 }

@@ -113,6 +113,13 @@ impl StoredResults {
         if !is_file_name(name) {
             return Err(Cause::InvalidFileName(name.into()).at(&self.path));
         }
+        // A killed command may have replaced only some of the files.
+        self.compare_with_hash(name).map_err(|error| {
+            if self.path.join(unfinished::NAME).exists() { Cause::Unfinished.at(&self.path) } else { error }
+        })
+    }
+
+    fn compare_with_hash(&self, name: &str) -> Result<Option<&'static str>, StoredError> {
         let path = self.path.join(name);
         // Hash in chunks, since a shard's journal may be larger than memory.
         let mut file = untrusted::reader(&path).map_err(io_error(&path))?;

@@ -114,7 +114,7 @@ impl ExhaustiveCheck {
         let test = scenario.test_from_counterexample(counterexample, &finding.client_groups);
         let notice = if scenario.source_file().is_some() { test_caveats(test.as_ref()) } else { None };
         let files = match test {
-            Some(test) => vec![NewFile { path, bytes: test.text_in(directory).into() }],
+            Some(test) => vec![scenario.copy_to(path, test.text_in(directory))],
             None => {
                 let mut file = converted_json(&serde_json::from_str(counterexample).ok()?);
                 mark_as_test(&mut file);

@@ -218,7 +218,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
                         Some(_) => check_same_kind(&path, &bytes)?,
                         None => check_own_output(&path, &bytes)?,
                     }
-                    new_files.push(NewFile { path, bytes: bytes.clone() });
+                    new_files.push(NewFile::new(path, bytes.clone()));
                 }
             }
             if layout.or(&figure.layout).no_title {

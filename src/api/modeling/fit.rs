@@ -230,7 +230,7 @@ impl Scenario {
         let drawing = calibration.figure();
         let layout = Layout::default();
         let image = if is_png { drawing.png(&layout)? } else { drawing.svg(&layout)?.into_bytes() };
-        let mut files = vec![NewFile { path: figure.clone(), bytes: image }];
+        let mut files = vec![NewFile::new(&figure, image)];
         if let Some(path) = &path {
             files.extend(self.derived_files(path, &calibration.range_json(None)?));
         }

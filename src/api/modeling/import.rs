@@ -1,13 +1,14 @@
 //! Generates a scenario from the files of a Cassandra or ScyllaDB cluster.
 
-use std::path::Path;
+use dynamo_sim_results::files::{NewFile, write_batch};
+use std::path::{Path, PathBuf};
 
 use dynamo_sim_import::{Contents, FORMATS, ImportResult, import};
 use dynamo_sim_results::command::quoted;
 use dynamo_sim_scenario::source::Memory;
 
 use crate::api::sweep::plan::check_writable;
-use crate::api::{Error, Finding, ImportOptions, InputFile, Scenario, write_file};
+use crate::api::{Error, Finding, ImportOptions, InputFile, Scenario};
 
 /// A scenario generated from a cluster's files, with a report of what was read, assumed and ignored.
 ///
@@ -72,8 +73,13 @@ impl Import {
     ///
     /// Returns [`Error::Output`] if the file cannot be written, or exists and `overwrite` is `false`.
     pub fn save(&self, path: impl AsRef<Path>, overwrite: bool) -> Result<(), Error> {
-        check_writable(path.as_ref(), overwrite)?;
-        write_file(path.as_ref(), &self.0.text)
+        self.save_as_copy_of(Vec::new(), path.as_ref(), overwrite)
+    }
+
+    /// Like [`Import::save`], but the file is no more readable than the `sources`, whose addresses it repeats.
+    pub(crate) fn save_as_copy_of(&self, sources: Vec<PathBuf>, path: &Path, overwrite: bool) -> Result<(), Error> {
+        check_writable(path, overwrite)?;
+        Ok(write_batch(&[NewFile { sources, ..NewFile::new(path, self.0.text.as_str()) }])?)
     }
 
     /// Returns the values that were taken from the files and options.

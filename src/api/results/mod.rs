@@ -411,7 +411,7 @@ impl Results {
         }
         check_no_data_file_in(destination.path(), &self.data_hashes())?;
         let provenance = self.manifest.provenance();
-        let mut directory = RunDir::prepare_with_provenance(destination.path(), &provenance, destination.permission())?;
+        let mut directory = RunDir::prepare(destination.path(), &provenance, destination.permission())?;
         self.copy_files(self.file_names(), &mut directory)?;
         match self.results_with_more_files(&destination) {
             None => self.copy_files([MANIFEST].into_iter(), &mut directory)?,

@@ -91,7 +91,7 @@ impl Plan {
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
         let destination = destination.into();
         let extras = StoredExtras::read(self, &destination);
-        let plan = self.also_recording(&extras.recorded).history(self.scenario.history || extras.has_history);
+        let plan = self.with_extras(&extras).history(self.scenario.history || extras.has_history);
         let simulation = Simulation::from_plan(&plan)?;
         destination.reject_long_table()?;
         let provenance = Provenance::from_campaign(&plan.campaign, None);

@@ -31,7 +31,24 @@ impl Scenario {
             copies.insert(path.with_file_name(&name), bytes);
             name
         });
-        [(path.into(), json.into())].into_iter().chain(copies).map(|(path, bytes)| NewFile { path, bytes }).collect()
+        let copies = copies.into_iter().map(|(path, bytes)| NewFile::new(path, bytes));
+        [self.copy_to(path, json)].into_iter().chain(copies).collect()
+    }
+
+    /// Returns a file that repeats parts of this scenario, such as its addresses. It is no more readable than the
+    /// scenario's file and its bases.
+    pub(in crate::api) fn copy_to(&self, path: impl Into<PathBuf>, text: impl Into<Vec<u8>>) -> NewFile {
+        let mut sources = Vec::from_iter(self.file.clone());
+        if let Some(Ok(bases)) = self.loader().bases() {
+            sources.extend(bases.file_names().skip(1).map(PathBuf::from));
+        }
+        NewFile { sources, ..NewFile::new(path, text) }
+    }
+
+    /// Writes a file like those of [`Scenario::copy_to`].
+    #[cfg(feature = "cli")]
+    pub(crate) fn write_copy(&self, path: &Path, text: String) -> Result<(), crate::api::Error> {
+        Ok(dynamo_sim_results::files::write_batch(&[self.copy_to(path, text)])?)
     }
 }
 

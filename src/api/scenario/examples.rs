@@ -112,12 +112,7 @@ impl Scenario {
             return Err(Error::input(format!("--out: {} cannot be used as the scenario's file name", path.display())));
         }
         files.iter().try_for_each(|(path, _)| check_writable(path, overwrite))?;
-        write_batch(
-            &files
-                .iter()
-                .map(|(path, bytes)| NewFile { path: path.clone(), bytes: bytes.to_vec() })
-                .collect::<Vec<_>>(),
-        )?;
+        write_batch(&files.iter().map(|(path, bytes)| NewFile::new(path, *bytes)).collect::<Vec<_>>())?;
         Ok(files.into_iter().map(|(path, _)| path).collect())
     }
 }
@@ -134,7 +129,8 @@ fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
 
 /// Returns the name of a scenario file without its extension, or `None` for other files.
 fn stem(file: &str) -> Option<&str> {
-    file.strip_suffix(".json").or_else(|| file.strip_suffix(".jsonc"))
+    let (stem, extension) = file.rsplit_once('.')?;
+    ["json", "jsonc"].iter().any(|known| extension.eq_ignore_ascii_case(known)).then_some(stem)
 }
 
 /// Suggests a file or example whose name is close to that of a missing file.

@@ -182,7 +182,7 @@ impl Scenario {
             Ok((path, diagram_path))
         })?;
         let mut files = match counterexample.test_in(path.parent().unwrap_or(Path::new(""))) {
-            Some(text) => vec![NewFile { path: path.clone(), bytes: text.into() }],
+            Some(text) => vec![self.copy_to(&path, text)],
             None => self.derived_files(&path, &counterexample.json()),
         };
         if counterexample.is_interrupted {
@@ -204,7 +204,7 @@ impl Scenario {
                 .map_err(|error| error.reason()),
         };
         let diagram = svg.as_ref().map(|_| diagram_path.clone()).map_err(String::clone);
-        files.extend(svg.map(|bytes| NewFile { path: diagram_path, bytes }));
+        files.extend(svg.map(|bytes| NewFile::new(diagram_path, bytes)));
         write_batch(&files)?;
         Ok((counterexample, CounterexampleFiles { scenario: path, diagram }))
     }

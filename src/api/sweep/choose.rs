@@ -338,7 +338,7 @@ impl Scenario {
     }
 
     /// Applies the ranking that `rank_by` requested, and makes the runs store its metric.
-    fn apply_ranking(&self, mut campaign: Campaign) -> Result<Campaign, Error> {
+    pub(super) fn apply_ranking(&self, mut campaign: Campaign) -> Result<Campaign, Error> {
         if self.goal.rank_by.is_some() && campaign.requirements.is_empty() {
             return Err(self.input_error(
                 "ranking requires at least one bound, because only settings that meet the bounds are ranked".into(),

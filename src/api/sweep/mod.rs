@@ -269,9 +269,8 @@ impl Plan {
             plan = Scenario { user_metrics: origin.user_metrics.clone(), ..plan.scenario }.validate()?;
         }
         plan.check_user_metrics()?;
-        let mut extras = StoredExtras::read(&plan, &destination);
-        extras.recorded.retain(|name| origins.iter().all(|origin| origin.has_recorded(name)));
-        let mut plan = plan.also_recording(&extras.recorded);
+        let extras = StoredExtras::read(&plan, &destination).for_shards(shards, &origins);
+        let mut plan = plan.with_extras(&extras);
         let merged = merge_journals(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.add_notices(notices);

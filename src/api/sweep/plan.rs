@@ -13,7 +13,7 @@ use dynamo_sim_results::ReusableRuns;
 use dynamo_sim_results::files::is_provisional;
 #[cfg(feature = "cli")]
 use dynamo_sim_results::folders::{ChosenFolder, FolderRequest, NewRuns, has_matching_journal};
-use dynamo_sim_results::folders::{FORCE, Permission, replacement_note};
+use dynamo_sim_results::folders::{FORCE, FolderWriter, Permission};
 use dynamo_sim_results::{DataHashes, Provenance, RunDir};
 use dynamo_sim_scenario::sweep::describe;
 
@@ -212,20 +212,9 @@ impl Plan {
         provenance: &Provenance,
     ) -> Result<RunDir, Error> {
         self.scenario.check_output_directory(destination.path(), &self.campaign.loaded)?;
-        let directory = RunDir::prepare_with_provenance(destination.path(), provenance, destination.permission())?;
-        self.report_previous_contents(&directory, destination);
+        let directory = RunDir::prepare(destination.path(), provenance, destination.permission())?;
+        destination.report_previous_contents(directory.folder(), &*self.scenario.host);
         Ok(directory)
-    }
-
-    /// Tells the host whether the directory's previous results are overwritten or moved to a backup.
-    pub(in crate::api) fn report_previous_contents(&self, directory: &RunDir, destination: &Destination) {
-        if destination.reports_overwrites && !directory.losses.is_empty() {
-            self.scenario.host.notify(&replacement_note(&directory.losses.join(" and "), directory.path()));
-        }
-        if let Some((build, backup)) = directory.backup() {
-            let (from, to) = (directory.path().display(), backup.display());
-            self.scenario.host.notify(&format!("note: {from} contained results from {build}; moved them to {to}"));
-        }
     }
 
     /// Creates an [`Error::Stored`] that names the scenario's file.
@@ -252,8 +241,8 @@ pub struct Destination {
 
 /// How to treat an output directory that is not empty.
 ///
-/// Complete results of the same runs are replaced, but keep their history, long table and requested metrics, except
-/// with `Overwrite`. Results of the same scenario from another build are moved to `earlier/` beside the directory.
+/// Complete results of the same runs are replaced, but keep their history, long table, requested metrics and ranking,
+/// except with `Overwrite`. Results of the same scenario from another build are moved to `earlier/` beside the directory.
 /// A sweep with more seeds reuses the runs of a finished sweep, except with
 /// `Overwrite`. Only sweeps and shards can be resumed; elsewhere the resuming variants act like `Refuse`.
 #[doc(alias = "OverwritePolicy")]
@@ -263,7 +252,8 @@ pub enum Existing {
     /// Unrelated content in the directory is an error.
     #[default]
     Refuse,
-    /// Other results are replaced.
+    /// Other results are replaced. An interrupted sweep is discarded, and finished results beside it are then backed up
+    /// or keep their extras as with `Refuse`.
     Overwrite,
     /// An interrupted sweep is resumed; it is an error if there is none.
     Resume,
@@ -303,6 +293,14 @@ impl Destination {
     /// Fails if `long.csv` was requested. Called for results that lack the per-run rows which that table needs.
     pub(in crate::api) fn reject_long_table(&self) -> Result<(), Error> {
         if self.long_table { Err(Error::input("only `sweep_into` and `merge` write long.csv")) } else { Ok(()) }
+    }
+
+    /// Tells the host whether the folder's previous results are overwritten or moved to a backup.
+    pub(in crate::api) fn report_previous_contents(&self, folder: &FolderWriter, host: &dyn Host) {
+        let overwritten = folder.overwrite_note().filter(|_| self.reports_overwrites);
+        for note in overwritten.into_iter().chain(folder.backup_note()) {
+            host.notify(&note);
+        }
     }
 
     pub(in crate::api) fn permission(&self) -> Permission<'_> {

@@ -250,12 +250,12 @@ impl SweepWriter {
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
         let mut extras = StoredExtras::read(plan, destination);
         if simulator == Simulator::Workers && !earlier.as_ref().is_some_and(|earlier| plan.can_reuse_all(earlier)) {
-            extras.recorded.clear();
+            extras.retain_recorded(|_| false);
         }
-        let plan = &plan.also_recording(&extras.recorded);
+        let plan = &plan.with_extras(&extras);
         // Overwriting the results that are being extended loses nothing: their files stay until the new ones, which
         // include all their runs, are written.
-        let permission = if earlier.is_some() { Permission::OverwriteAll } else { destination.permission() };
+        let permission = if earlier.is_some() { Permission::Continue } else { destination.permission() };
         let resumption =
             ResumeOptions { damage, permission, file: plan.scenario.cli_argument(), set: &plan.scenario.set };
         let resumed =
@@ -277,7 +277,7 @@ impl SweepWriter {
         if let Some(line) = open_sweep.journal.lines().damaged_line() {
             plan.report_damage(path, line, "the runs from this line on will be repeated");
         }
-        plan.report_previous_contents(&open_sweep.directory, destination);
+        destination.report_previous_contents(open_sweep.directory.folder(), &*plan.scenario.host);
         for run in open_sweep.folded.summaries() {
             plan.report_panic(run);
         }

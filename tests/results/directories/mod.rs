@@ -6,6 +6,8 @@ mod exhaustive_check;
 #[cfg(unix)]
 mod force_overwrite;
 mod input_protection;
+#[cfg(unix)]
+mod kept_work;
 mod latest_results;
 #[cfg(unix)]
 mod numbering;

@@ -19,6 +19,8 @@ enum Step {
     Simulate,
     Interrupt,
     Check,
+    Merge,
+    Nines,
     Edit,
     CopyBaseline,
     Compare,
@@ -33,6 +35,8 @@ impl Step {
             Step::Simulate => &[Step::CopyBaseline, Step::CopyBaseline, Step::Interrupt, Step::Edit],
             Step::Interrupt => &[Step::Simulate, Step::Simulate, Step::FollowAdvice],
             Step::Check => &[Step::Edit, Step::Check],
+            Step::Merge => &[Step::Merge, Step::Edit, Step::Simulate],
+            Step::Nines => &[Step::Nines, Step::Nines, Step::Edit],
             Step::Edit => &[Step::Simulate, Step::Simulate, Step::Simulate, Step::Interrupt, Step::Check],
             Step::CopyBaseline => &[Step::Edit],
             Step::Compare => &[Step::FollowAdvice, Step::Edit, Step::CopyBaseline],
@@ -131,6 +135,8 @@ impl User {
                 }
                 Step::Interrupt => self.simulate_variant(ENDLESS_SEEDS)?,
                 Step::Check => self.check()?,
+                Step::Merge => self.merge()?,
+                Step::Nines => self.nines()?,
                 Step::Edit => self.edit(),
                 Step::CopyBaseline => self.copy_baseline(),
                 Step::Compare => self.compare()?,
@@ -142,7 +148,9 @@ impl User {
     }
 
     fn next_step(&mut self, last: Step) -> Step {
-        if self.one_in(6) {
+        if self.one_in(10) {
+            self.rng.pick(&[Step::Merge, Step::Nines])
+        } else if self.one_in(6) {
             self.rng.pick(&[Step::Simulate, Step::Interrupt, Step::Check, Step::Edit, Step::Compare])
         } else if self.refusal().is_some() {
             Step::FollowAdvice
@@ -196,6 +204,28 @@ impl User {
             self.protected_files.extend(after.into_iter().filter(|path| !before.contains(path)));
         }
         Ok(())
+    }
+
+    /// Merges a new shard into a folder outside `results`, which may hold an earlier merge.
+    fn merge(&mut self) -> Result<(), String> {
+        let show = self.rng.pick(&["", "--show tail"]);
+        let shard = format!("shards/{}", self.log.len());
+        self.execute(&format!("sweep a.json --seeds 2 --shard 1/1 {show} -o {shard}"))?;
+        let has_merged = self.execute(&format!("merge a.json {shard} -o {shard}-merged"))? == 0;
+        if has_merged && self.folder.join(&format!("{shard}-merged/tail.csv")).exists() == show.is_empty() {
+            return Err("merge does not have what its shard recorded".into());
+        }
+        self.execute(&format!("merge a.json {shard} -o merged"))?;
+        // `follow_advice` knows only the commands of `Simulation`.
+        self.last_output.clear();
+        Ok(())
+    }
+
+    fn nines(&mut self) -> Result<(), String> {
+        let options = self.rng.pick(&["", "--budget 10", "--budget 20", "--seed 2"]);
+        let failures = r#"failures={"disk":{"afr":0.02,"replaced_after":"12h"},"data":"1GB"}"#;
+        let status = self.execute(&format!("nines a.json --set {failures} {options}"))?;
+        if [2, 4].contains(&status) { Err("nines is refused".into()) } else { Ok(()) }
     }
 
     fn edit(&mut self) {
@@ -301,6 +331,10 @@ impl User {
         if path.ends_with("journal.partial") {
             return after.get(path).is_some_and(|journal| journal.starts_with(&before[path]));
         }
+        if let Some(estimates) = before.get(&folder.join("nines.json")) {
+            // Estimates without episodes may gain them.
+            return serde_json::from_slice::<Json>(estimates).unwrap()["settings"][0]["check"].is_null();
+        }
         let old_runs = finished_runs(before, folder);
         let new_runs = finished_runs(after, folder);
         let has_grown = old_runs.is_subset(&new_runs) && new_runs.len() > old_runs.len();
@@ -309,7 +343,12 @@ impl User {
         let is_reformatted = (path.ends_with("scenario.json") || path.ends_with("manifest.json"))
             && old_runs == new_runs
             && stored_scenario(before, folder) == stored_scenario(after, folder);
-        old_runs.is_empty() || has_grown || is_reformatted || path.ends_with("report.partial")
+        let has_gained_files = old_runs == new_runs
+            && after.contains_key(path)
+            && after
+                .keys()
+                .any(|new| new.parent() == Some(folder) && new.ends_with("tail.csv") && !before.contains_key(new));
+        old_runs.is_empty() || has_grown || has_gained_files || is_reformatted || path.ends_with("report.partial")
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::backup::is_backup;
 use crate::error::{Cause, StoredError, io_error};
 use crate::files::sorted_entries;
-use crate::journal::{self, COMPLETE};
+use crate::journal::COMPLETE;
 use crate::run_dir::{MANIFEST, StoredResults};
 use crate::summary::SUMMARY_FILE;
 use crate::unfinished::interruption_cause;
@@ -94,10 +94,8 @@ impl FoundResults {
             self.shards.push(path.into());
         } else if has(MANIFEST) {
             self.finished.push(path.into());
-            // A running sweep keeps the previous results until it finishes.
-            if has(journal::NAME) {
-                self.unfinished.push((path.into(), Cause::UnfinishedSweep));
-            }
+            // A running command keeps the previous results until it finishes.
+            self.unfinished.extend(interruption_cause(path).map(|cause| (path.into(), cause)));
         } else if let Some(cause) = interruption_cause(path) {
             self.unfinished.push((path.into(), cause));
         } else if has(COMPLETE) || (has(SUMMARY_FILE) && has("scenario.json")) {

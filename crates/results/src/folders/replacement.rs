@@ -1,17 +1,17 @@
 //! Decides what new results may overwrite in their folder, and explains each refusal.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use dynamo_sim_core::measure::humanize::pluralize;
 use serde_json::Value as Json;
 
-use super::backup;
+use super::backup::{self, Backup};
 use crate::command::assignments;
 use crate::files::{OutputError, is_ignorable, output_error, sorted_entries};
 use crate::journal;
 use crate::manifest::{MANIFEST, ManifestFile};
 use crate::provenance::{Build, Provenance, sanitize_for_terminal};
-use crate::unfinished::{self, Leftovers};
+use crate::unfinished::Leftovers;
 use crate::untrusted::{PARTIAL, is_file_name, read_metadata_file};
 
 pub const FORCE: &str = "--force";
@@ -20,6 +20,8 @@ pub const FORCE: &str = "--force";
 #[derive(Clone, Copy, Debug)]
 pub enum Permission<'a> {
     OverwriteAll,
+    /// Everything, because the command continues an interrupted sweep or extends a finished one.
+    Continue,
     /// Only results of the same runs. `force_advice` holds the options that the error message suggests for overwriting
     /// anyway, and they must target exactly this folder.
     SameRuns {
@@ -27,123 +29,142 @@ pub enum Permission<'a> {
     },
 }
 
-/// The contents of a folder before new runs are written to it.
-pub(crate) struct FolderContents<'a> {
-    path: &'a Path,
-    runs: &'a Provenance,
-    manifest: Option<ManifestFile>,
-    /// The files of earlier results, manifest first. They would be stale next to new ones.
-    pub files_to_remove: Vec<String>,
-    /// Whether the folder can be treated as empty. This holds if it has only the leftovers of an interrupted command.
-    /// It also holds if that command was for the same runs, since it was already allowed to write here.
-    is_effectively_empty: bool,
-    has_interrupted_sweep: bool,
+impl<'a> Permission<'a> {
+    fn force_advice(self) -> &'a str {
+        match self {
+            Permission::SameRuns { force_advice } => force_advice,
+            Permission::OverwriteAll | Permission::Continue => FORCE,
+        }
+    }
 }
 
-impl<'a> FolderContents<'a> {
-    pub(crate) fn read(path: &'a Path, runs: &'a Provenance) -> Result<FolderContents<'a>, OutputError> {
-        let entries = sorted_entries(path).map_err(output_error(path))?;
-        // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
-        // anything yet.
-        let leftovers =
-            if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::read_leftovers(path, runs) };
-        let is_free = leftovers.is_same_command
-            || entries.iter().all(|name| is_ignorable(name) || leftovers.names.contains(name));
+/// How the finished results in a folder relate to the new ones.
+#[derive(Default)]
+pub enum EarlierResults {
+    /// There are none, or they cannot be read.
+    #[default]
+    Unknown,
+    /// The new results contain all that they contain.
+    Same,
+    /// Another build computed them from the same scenario. `id` names their backup.
+    OtherBuild { build: String, id: String },
+    /// They have something that the new results lack. The text describes them.
+    Other(String),
+}
 
-        let manifest = read_raw_manifest(path);
-        let mut files_to_remove = listed_files(&manifest);
-        files_to_remove.extend(leftovers.names);
-        files_to_remove.retain(|name| !name.ends_with(PARTIAL));
+/// The contents of a folder before new results are written to it.
+#[derive(Default)]
+pub struct FolderContents {
+    pub results: EarlierResults,
+    /// The files of the earlier results, starting with the one that describes them.
+    pub files: Vec<String>,
+    /// Describes the earlier results, if overwriting them loses anything.
+    pub loss: Option<String>,
+    /// The refusal to write over an interrupted sweep, if there is one.
+    pub interrupted_sweep: Option<OutputError>,
+}
 
-        Ok(FolderContents {
-            path,
-            runs,
-            manifest: read_metadata_file(&path.join(MANIFEST)).ok().and_then(|bytes| ManifestFile::parse(&bytes).ok()),
-            files_to_remove,
-            is_effectively_empty: is_free,
-            has_interrupted_sweep: journal::has_runs(&path.join(journal::NAME)),
-        })
+impl FolderContents {
+    /// Reads a folder into which `runs` are to be written.
+    pub(crate) fn for_runs(path: &Path, runs: &Provenance, permission: Permission<'_>) -> FolderContents {
+        let manifest = read_metadata_file(&path.join(MANIFEST)).ok().and_then(|bytes| ManifestFile::parse(&bytes).ok());
+        let results = match &manifest {
+            None => EarlierResults::Unknown,
+            Some(manifest) if manifest.is_superseded_by(runs) => {
+                EarlierResults::OtherBuild { build: manifest.build().to_string(), id: manifest.build().mark }
+            }
+            Some(manifest) => manifest
+                .describe_mismatch(runs)
+                .or_else(|| manifest.describe_extra_metrics(runs))
+                .map_or(EarlierResults::Same, EarlierResults::Other),
+        };
+        let mut files = listed_files(&read_raw_manifest(path));
+        files.retain(|name| !name.ends_with(PARTIAL));
+        FolderContents {
+            results,
+            files,
+            loss: manifest.and_then(|manifest| describe_loss(&manifest, runs)),
+            interrupted_sweep: journal::has_runs(&path.join(journal::NAME))
+                .then(|| interrupted_sweep_error(path, runs, permission.force_advice())),
+        }
     }
 
     /// Fails if the folder holds anything that `permission` does not allow overwriting.
-    pub(crate) fn check_permission(&self, permission: Permission<'_>) -> Result<(), OutputError> {
+    pub(super) fn check_permission(
+        &self,
+        path: &Path,
+        leftovers: &Leftovers,
+        permission: Permission<'_>,
+    ) -> Result<(), OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(()) };
-        let conflict = match &self.manifest {
-            _ if self.is_effectively_empty => None,
-            Some(manifest) if manifest.is_superseded_by(self.runs) => None,
-            Some(manifest) => {
-                manifest.describe_mismatch(self.runs).or_else(|| manifest.describe_extra_metrics(self.runs))
+        let (conflict, effect) = match &self.results {
+            EarlierResults::Other(conflict) => (conflict.as_str(), "overwrite them"),
+            EarlierResults::Unknown if !is_effectively_empty(path, leftovers)? => match self.interrupted_sweep {
+                Some(_) => ("unrelated files", "overwrite them"),
+                None => ("unrelated files", "write beside them, replacing any of the same name"),
+            },
+            EarlierResults::Unknown | EarlierResults::Same | EarlierResults::OtherBuild { .. } => {
+                return self.interrupted_sweep.clone().map_or(Ok(()), Err);
             }
-            None => Some("unrelated files".into()),
         };
-
-        if let Some(conflict) = conflict {
-            let suffix = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
-            let effect = if self.manifest.is_none() && !self.has_interrupted_sweep {
-                "write beside them, replacing any of the same name"
-            } else {
-                "overwrite them"
-            };
-            let reason = format!(
-                "contains {conflict}{suffix}; use {force_advice} to {effect}, or --out to choose another directory"
-            );
-            return Err(OutputError { path: self.path.into(), reason });
-        }
-        if self.has_interrupted_sweep {
-            return Err(interrupted_sweep_error(self.path, self.runs, force_advice));
-        }
-        Ok(())
+        let suffix = if self.interrupted_sweep.is_some() { ", and an interrupted sweep" } else { "" };
+        let reason = format!(
+            "contains {conflict}{suffix}; use {force_advice} to {effect}, or --out to choose another directory"
+        );
+        Err(OutputError { path: path.into(), reason })
     }
 
-    /// Backs up the folder's results if another build produced them from the same scenario, unless `permission` allows
-    /// overwriting everything. Returns that build and the backup's path.
-    pub(crate) fn back_up_other_build(
+    /// Backs up the folder's results if another build produced them from the same scenario, unless the user has asked
+    /// to overwrite them. Beside an interrupted sweep, that request is about the sweep.
+    pub(super) fn back_up_other_build(
         &self,
+        path: &Path,
         permission: Permission<'_>,
-    ) -> Result<Option<(Build, PathBuf)>, OutputError> {
-        let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
-        let Some(manifest) = &self.manifest else { return Ok(None) };
-        if !manifest.is_superseded_by(self.runs) {
-            return Ok(None);
+    ) -> Result<Option<Backup>, OutputError> {
+        let EarlierResults::OtherBuild { build, id } = &self.results else { return Ok(None) };
+        match permission {
+            Permission::Continue => return Ok(None),
+            Permission::OverwriteAll if self.interrupted_sweep.is_none() => return Ok(None),
+            Permission::OverwriteAll | Permission::SameRuns { .. } => {}
         }
-
-        match backup::create_backup(self.path, manifest) {
-            Ok(backup) => Ok(Some((manifest.build(), backup))),
+        match backup::create_backup(path, id, &self.files) {
+            Ok(backup) => Ok(Some(Backup { build: build.clone(), path: backup })),
+            // The advice below must work. `describe_losses` then reports the results as overwritten.
+            Err(_) if matches!(permission, Permission::OverwriteAll) => Ok(None),
             Err(error) => Err(OutputError {
-                path: self.path.into(),
+                path: path.into(),
                 reason: format!(
-                    "contains results from another build that cannot be backed up ({error}); use {force_advice} to \
-                     overwrite them"
+                    "contains results from another build that cannot be backed up ({error}); use {} to overwrite them",
+                    permission.force_advice()
                 ),
             }),
         }
     }
 
-    /// Describes what would be lost if the new runs started over here.
-    pub(crate) fn describe_losses(&self) -> Vec<String> {
-        let mut losses = Vec::new();
-        if let Some(manifest) = &self.manifest
-            && manifest.describe_mismatch(self.runs).is_some()
-        {
-            let mut text = format!("the results of {}", pluralize(manifest.digests.len(), "run"));
-            if manifest.build() != self.runs.build() {
-                text += &format!(" by {}", manifest.build());
-            }
-            if !manifest.overrides().is_empty() {
-                text += &format!(" with{}", sanitize_for_terminal(&assignments(manifest.overrides())));
-            }
-            losses.push(text);
-        }
-        if self.has_interrupted_sweep {
-            losses.push("an interrupted sweep".into());
-        }
-        losses
+    /// Describes what would be lost if the new results started over here.
+    pub(super) fn describe_losses(&self, has_backup: bool) -> Vec<String> {
+        let sweep = self.interrupted_sweep.as_ref().map(|_| "an interrupted sweep".to_string());
+        self.loss.clone().filter(|_| !has_backup).into_iter().chain(sweep).collect()
     }
 }
 
-/// Formats the note printed when a command overwrites earlier results.
-pub fn replacement_note(losses: &str, folder: &Path) -> String {
-    format!("note: overwriting {losses} in {}", folder.display())
+/// Returns whether a folder has only the leftovers of a killed command. Other files do not matter if that command wrote
+/// the same results, since it was already allowed to write here.
+fn is_effectively_empty(path: &Path, leftovers: &Leftovers) -> Result<bool, OutputError> {
+    let entries = sorted_entries(path).map_err(output_error(path))?;
+    Ok(leftovers.is_same_command || entries.iter().all(|name| is_ignorable(name) || leftovers.names.contains(name)))
+}
+
+fn describe_loss(manifest: &ManifestFile, runs: &Provenance) -> Option<String> {
+    manifest.describe_mismatch(runs)?;
+    let mut text = format!("the results of {}", pluralize(manifest.digests.len(), "run"));
+    if manifest.build() != runs.build() {
+        text += &format!(" by {}", manifest.build());
+    }
+    if !manifest.overrides().is_empty() {
+        text += &format!(" with{}", sanitize_for_terminal(&assignments(manifest.overrides())));
+    }
+    Some(text)
 }
 
 /// Returns the error for an interrupted sweep that blocks `runs`, including the ways to proceed.

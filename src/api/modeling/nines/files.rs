@@ -2,83 +2,127 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_sim_results::files::{NewFile, is_ignorable, output_error, remove, replace_all, sorted_entries};
-use dynamo_sim_results::folders::{default_folder, replacement_note};
+use dynamo_sim_results::command::quoted;
+use dynamo_sim_results::files::{NewFile, sorted_entries};
+use dynamo_sim_results::folders::{
+    EarlierResults, FORCE, FolderContents, FolderWriter, default_folder, numbered_names,
+};
+use dynamo_sim_results::program;
 use dynamo_sim_results::untrusted::read_metadata_file;
 use serde_json::Value as Json;
 
 use super::{EpisodeOptions, Error, Loaded, Nines, Scenario};
-use crate::api::{Existing, Layout, OutputError};
+use crate::api::{Destination, Existing, Layout};
 
+const FOLDER: &str = "nines";
 const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
 
 impl Scenario {
-    /// Estimates the [`nines`](Scenario::nines) and writes them to a directory, by default `results/NAME/nines`:
-    /// `nines.json`, `nines.csv`, the figures, and the likeliest loss of each setting. Also returns the directory.
+    /// Estimates the [`nines`](Scenario::nines) and writes them to a directory: `nines.json`, `nines.csv`, the figures,
+    /// and the likeliest loss of each setting. Also returns the directory.
     ///
-    /// Earlier estimates for the same scenario and seed are replaced. Anything else is replaced only with
-    /// [`Existing::Overwrite`].
+    /// Earlier estimates for the same scenario, seed, precision and budget are replaced, and those of another version
+    /// are moved to `earlier/`. Anything else is replaced only with [`Existing::Overwrite`]. The default directory is
+    /// the first of `results/NAME/nines`, `nines-2` and so on that has no other estimates.
     ///
     /// # Errors
     ///
     /// - Any error of [`nines`](Scenario::nines).
     /// - [`Error::Input`] if a file would overwrite the scenario, a file that it needs, or finished results.
-    /// - [`Error::Output`] if the directory cannot be written, or has other content that may not be replaced.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has other content that
+    ///   may not be replaced.
     pub fn nines_into(&self, path: Option<&Path>, existing: Existing) -> Result<(Nines, PathBuf), Error> {
-        self.nines_into_with_notes(path, existing, &|_| {})
+        self.nines_into_with_notes(path, existing, false)
     }
 
-    /// Like [`Scenario::nines_into`], but calls `notify` with a note on what is overwritten.
+    /// Like [`Scenario::nines_into`], but can notify the host of overwritten results.
     pub(crate) fn nines_into_with_notes(
         &self,
         path: Option<&Path>,
         existing: Existing,
-        notify: &dyn Fn(&str),
+        reports_overwrites: bool,
     ) -> Result<(Nines, PathBuf), Error> {
         let (loaded, goal) = self.load_with_episode_options()?;
-        let path = path.map_or_else(|| default_folder(&loaded.name).join("nines"), Path::to_path_buf);
-        for name in sorted_entries(&path).unwrap_or_default() {
-            if name == SUMMARY || name == TABLE || is_generated_file(&name) {
-                self.check_output(&path.join(name))?;
-            }
+        let mut destination = match path {
+            Some(path) => Destination::new(path),
+            None => self.default_nines_destination(&loaded, &goal, existing),
+        };
+        destination.existing = existing;
+        destination.reports_overwrites = reports_overwrites;
+        let path = destination.path();
+        for name in result_files(path) {
+            self.check_output(&path.join(name))?;
         }
 
-        let nines =
-            self.estimate_nines(loaded, goal, |loaded, goal| prepare_directory(&path, existing, loaded, goal, notify))?;
-        nines.write(&path, self)?;
-        Ok((nines, path))
+        let mut folder = None;
+        let nines = self.estimate_nines(loaded, goal, |loaded, goal| {
+            let identity = format!("{FOLDER} {:032x} {goal:?}", loaded.hash);
+            let read = || read_contents(path, loaded, goal);
+            let opened = folder.insert(FolderWriter::open(path, identity, destination.permission(), read)?);
+            destination.report_previous_contents(opened, &*self.host);
+            Ok(())
+        })?;
+        nines.write(&mut folder.expect("the folder is opened before the estimate"), self)?;
+        Ok((nines, destination.path))
+    }
+
+    fn default_nines_destination(&self, loaded: &Loaded, goal: &EpisodeOptions, existing: Existing) -> Destination {
+        let parent = default_folder(&loaded.name);
+        let is_free = |path: &PathBuf| {
+            existing == Existing::Overwrite
+                || !matches!(read_contents(path, loaded, goal).results, EarlierResults::Other(_))
+        };
+        let path = numbered_names(FOLDER).map(|name| parent.join(name)).find(is_free).expect("the names do not end");
+        let mut destination = Destination::new(&path);
+        if !path.ends_with(FOLDER) {
+            self.host.notify(&format!(
+                "note: {} already contains different results; writing to {} instead",
+                parent.join(FOLDER).display(),
+                path.display()
+            ));
+            destination.force_hint = format!("`--out {} {FORCE}`", quoted(&path.to_string_lossy()));
+        }
+        destination
     }
 }
 
-/// Creates the directory. Fails if it has other content that may not be overwritten.
-fn prepare_directory(
-    path: &Path,
-    existing: Existing,
-    loaded: &Loaded,
-    goal: &EpisodeOptions,
-    notify: &dyn Fn(&str),
-) -> Result<(), Error> {
-    std::fs::create_dir_all(path).map_err(output_error(path))?;
+/// Compares the estimates in a folder with the new ones.
+fn read_contents(path: &Path, loaded: &Loaded, goal: &EpisodeOptions) -> FolderContents {
     let bytes = read_metadata_file(&path.join(SUMMARY)).unwrap_or_default();
     let earlier: Json = serde_json::from_slice(&bytes).unwrap_or_default();
-    let earlier_hash = earlier["scenario_hash"].as_str().and_then(|hash| u128::from_str_radix(hash, 16).ok());
-    if earlier_hash.is_some_and(|hash| loaded.has_hash(hash)) && earlier["seed"] == goal.seed {
-        return Ok(());
-    }
+    let Some(hash) = earlier["scenario_hash"].as_str().and_then(|hash| u128::from_str_radix(hash, 16).ok()) else {
+        return FolderContents::default();
+    };
+    let build = earlier["program"].as_str().unwrap_or("an earlier version");
+    let has_episodes = earlier["settings"].as_array().into_iter().flatten().any(|setting| setting["check"].is_object());
+    let has_same_episodes =
+        goal.simulate_episodes && earlier["budget"] == goal.budget && earlier["precision"] == goal.precision;
 
-    if existing == Existing::Overwrite {
-        if !earlier.is_null() {
-            notify(&replacement_note("the `nines` results of a different scenario or seed", path));
-        }
-        return Ok(());
-    }
-    if sorted_entries(path).map_err(output_error(path))?.iter().all(|name| is_ignorable(name)) {
-        return Ok(());
-    }
-    let reason = "contains files other than the `nines` results for this scenario and seed; use --force to \
-                  overwrite them, or -o to choose another directory";
-    Err(OutputError { path: path.into(), reason: reason.into() }.into())
+    let other = |what: &str| EarlierResults::Other(format!("`nines` results {what}"));
+    let results = if !loaded.has_hash(hash) {
+        other("for a different scenario, or with different --set values")
+    } else if build != program() {
+        EarlierResults::OtherBuild { build: build.into(), id: build.rsplit(' ').next().unwrap_or_default().into() }
+    } else if earlier["seed"] != goal.seed {
+        other("for a different seed")
+    } else if has_episodes && !has_same_episodes {
+        other("with a different --budget or --precision")
+    } else {
+        EarlierResults::Same
+    };
+    let loss = match &results {
+        EarlierResults::Other(description) => Some(format!("the {description}")),
+        EarlierResults::OtherBuild { .. } => Some(format!("the `nines` results of {build}")),
+        EarlierResults::Same | EarlierResults::Unknown => None,
+    };
+    FolderContents { results, files: result_files(path), loss, interrupted_sweep: None }
+}
+
+/// Returns the names of the files in a folder that estimates may have, starting with the summary.
+fn result_files(path: &Path) -> Vec<String> {
+    let generated = sorted_entries(path).unwrap_or_default().into_iter().filter(|name| is_generated_file(name));
+    [SUMMARY.into(), TABLE.into()].into_iter().chain(generated).collect()
 }
 
 /// Returns whether `nines_into` may have written a file with this name: a scenario that demonstrates data loss
@@ -90,10 +134,9 @@ fn is_generated_file(name: &str) -> bool {
 }
 
 impl Nines {
-    /// Writes the estimates into the directory `path`.
-    fn write(&self, path: &Path, scenario: &Scenario) -> Result<(), Error> {
-        let new_file = |name: &str, bytes: Vec<u8>| NewFile { path: path.join(name), bytes };
-        let mut files = vec![new_file(SUMMARY, self.json().into()), new_file(TABLE, self.csv())];
+    fn write(&self, folder: &mut FolderWriter, scenario: &Scenario) -> Result<(), Error> {
+        let path = folder.path();
+        let mut files = vec![NewFile::new(path.join(TABLE), self.csv())];
         for row in &self.rows {
             if let Some(loss) = &row.loss_scenario {
                 let loss_path = path.join(dynamo_sim_view::nines::loss_scenario_file_name(row));
@@ -101,20 +144,11 @@ impl Nines {
             }
         }
         for figure in self.figures() {
-            files.push(new_file(&format!("{}.svg", figure.name()), figure.svg(&Layout::default())?.into()));
-            files.push(new_file(&format!("{}.png", figure.name()), figure.png(&Layout::default())?));
+            files.push(NewFile::new(path.join(format!("{}.svg", figure.name())), figure.svg(&Layout::default())?));
+            files.push(NewFile::new(path.join(format!("{}.png", figure.name())), figure.png(&Layout::default())?));
         }
-
-        let has_earlier_results = path.join(SUMMARY).exists();
-        replace_all(&files)?;
-        if has_earlier_results {
-            for name in sorted_entries(path).map_err(output_error(path))? {
-                let earlier = path.join(&name);
-                if is_generated_file(&name) && files.iter().all(|file| file.path != earlier) {
-                    remove(&earlier).map_err(output_error(&earlier))?;
-                }
-            }
-        }
-        Ok(())
+        files.push(NewFile::new(path.join(SUMMARY), self.json()));
+        files.iter().try_for_each(|file| folder.write(file))?;
+        Ok(folder.publish()?)
     }
 }

@@ -39,6 +39,8 @@ mod run;
 mod scenario;
 mod shrink;
 mod sweep;
+#[cfg(feature = "cli")]
+mod terminal_text;
 mod user_metrics;
 
 pub use check::distributed::CheckPlan;
@@ -139,6 +141,8 @@ pub use sweep::plan::{Destination, Existing, Plan};
 pub use sweep::spot_check::SpotCheck;
 pub use sweep::writer::{Job, SweepWriter, Worker};
 pub use sweep::{Shard, ShardResult, Sweep};
+#[cfg(feature = "cli")]
+pub(crate) use terminal_text::{escape_data, escape_styled, strip_styles};
 pub use user_metrics::{UserMetric, UserValue};
 
 pub use crate::history::Format as HistoryFormat;

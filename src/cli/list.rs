@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::output::{CliError, print_data};
-use crate::{Listing, Scenario};
+use crate::{Listing, Scenario, escape_data};
 
 /// Lists the scenarios in `directory`. It defaults to `scenarios`, or to the examples if that does not exist.
 pub(super) fn list(directory: Option<&str>) -> Result<u8, CliError> {
@@ -38,5 +38,5 @@ pub(super) fn format_listings(listings: &[Listing]) -> String {
     let width = listings.iter().map(|listing| listing.name.chars().count()).max().unwrap_or(0);
     let format_line =
         |Listing { name, about }: &Listing| format!("{name:width$}  {about}").trim_end().to_string() + "\n";
-    listings.iter().map(format_line).collect()
+    escape_data(&listings.iter().map(format_line).collect::<String>())
 }

@@ -511,8 +511,7 @@ fn report_to_ci(matches: &clap::ArgMatches, error: &CliError) {
     };
     let name = raw_value("file").or(raw_value("new")).unwrap_or(Scenario::PROFILE);
     // If this cannot be printed either, the original error is still the one to report.
-    let _ =
-        print_data(format_report(name, command, &anstream::adapter::strip_str(&error.message).to_string()).as_bytes());
+    let _ = print_data(format_report(name, command, &crate::strip_styles(&error.message)).as_bytes());
 }
 
 fn dispatch(command: Command) -> Result<u8, CliError> {

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::progress::with_line_cleared;
 use super::{EXIT_BAD_INPUT, EXIT_OK, EXIT_OUTPUT_ERROR};
-use crate::{Error, Results};
+use crate::{Error, Results, escape_data, escape_styled};
 
 /// An error that ends a command.
 #[derive(Clone)]
@@ -96,7 +96,7 @@ pub(super) fn print_results(results: &Results, text: &str, has_details: bool) ->
 /// Prints data to standard output and returns `EXIT_OK`. Control characters are escaped only on a terminal.
 pub(super) fn print_data(bytes: &[u8]) -> Result<u8, CliError> {
     let escaped = match std::str::from_utf8(bytes) {
-        Ok(text) if std::io::stdout().is_terminal() => Some(escape_control_characters(text)),
+        Ok(text) if std::io::stdout().is_terminal() => Some(escape_data(text)),
         _ => None,
     };
     status_after_write(with_line_cleared(|| {
@@ -106,24 +106,7 @@ pub(super) fn print_data(bytes: &[u8]) -> Result<u8, CliError> {
 
 /// Prints styled text. The styles are stripped unless the output is a terminal.
 pub(super) fn print_styled(text: &str) -> Result<u8, CliError> {
-    status_after_write(with_line_cleared(|| {
-        anstream::stdout().lock().write_all(escape_control_characters(text).as_bytes())
-    }))
-}
-
-/// Escapes all control characters except line ends, tabs and the program's own styles. They may come from labels, keys
-/// and file names, and a terminal would interpret them.
-fn escape_control_characters(text: &str) -> String {
-    const STYLES: [&str; 6] = ["\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"];
-    let mut escaped = String::with_capacity(text.len());
-    for (offset, c) in text.char_indices() {
-        if !c.is_control() || matches!(c, '\n' | '\t') || STYLES.iter().any(|style| text[offset..].starts_with(style)) {
-            escaped.push(c);
-        } else {
-            escaped.extend(c.escape_default());
-        }
-    }
-    escaped
+    status_after_write(with_line_cleared(|| anstream::stdout().lock().write_all(escape_styled(text).as_bytes())))
 }
 
 /// Converts the result of writing to standard output into an exit status.
@@ -144,7 +127,7 @@ pub(super) fn print_message(text: &str) {
 
 /// Writes a line to standard error without first clearing the progress line.
 pub(super) fn write_stderr_line(text: &str) {
-    let _ = writeln!(anstream::stderr().lock(), "{}", escape_control_characters(text.trim_end()));
+    let _ = writeln!(anstream::stderr().lock(), "{}", escape_styled(text.trim_end()));
 }
 
 /// Returns the terminal width in columns, or 100 without a terminal, so that files and pipes always get the same text.

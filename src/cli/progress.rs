@@ -6,9 +6,9 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use super::output::{is_stderr_terminal, write_stderr_line};
+use super::output::write_stderr_line;
 use crate::duration_ms;
 
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
@@ -55,7 +55,8 @@ pub(super) fn start(on_tick: impl Fn() + Send + 'static) {
         last_output_at: Duration::ZERO,
         bar: None,
     });
-    let is_terminal = is_stderr_terminal();
+    // A terminal that cannot redraw a line, as with `TERM=dumb`, gets the lines of a log.
+    let is_terminal = !ProgressDrawTarget::stderr().is_hidden();
     // If no thread can be spawned, the work continues without a progress line.
     let _ = std::thread::Builder::new().spawn(move || {
         loop {

@@ -38,6 +38,16 @@ pub(super) fn current_task() -> Option<String> {
     std::env::var(TASK_ENV_VAR).ok()
 }
 
+/// Returns the list that came with the task. Each item has its own variable, since the length of one is limited.
+#[allow(clippy::disallowed_methods, reason = "it selects a part of the command, and changes no result")]
+pub(super) fn task_items() -> Vec<String> {
+    (0..).map_while(|index| std::env::var(item_variable(index)).ok()).collect()
+}
+
+fn item_variable(index: usize) -> String {
+    format!("{TASK_ENV_VAR}_{index}")
+}
+
 /// Returns a command that starts the current executable. On Linux this works even after a rebuild replaced the file.
 pub(super) fn current_exe_command() -> io::Result<Command> {
     let path = std::env::current_exe()?;
@@ -46,7 +56,7 @@ pub(super) fn current_exe_command() -> io::Result<Command> {
 }
 
 /// Runs `task` in a child process and waits for it, forwarding signals to the child.
-pub(super) fn run(task: &str, stdout: Stdio) -> io::Result<Output> {
+pub(super) fn run(task: &str, items: &[String], stdout: Stdio) -> io::Result<Output> {
     let (executable, arguments) = COMMAND.get().ok_or(io::ErrorKind::NotFound)?;
     let child = executable
         .as_ref()
@@ -54,6 +64,7 @@ pub(super) fn run(task: &str, stdout: Stdio) -> io::Result<Output> {
         .map_or_else(current_exe_command, Ok)?
         .args(arguments)
         .env(TASK_ENV_VAR, task)
+        .envs(items.iter().enumerate().map(|(index, item)| (item_variable(index), item)))
         .stdout(stdout)
         .spawn()?;
     signals::forward_signals_to(Some(child.id()));
@@ -71,7 +82,7 @@ pub(super) fn run_in_child_if_limited() -> Option<Result<u8, CliError>> {
     }
     signals::set_deferred(true);
     super::progress::stop();
-    let Ok(Output { status, .. }) = run(WHOLE_COMMAND_TASK, Stdio::inherit()) else {
+    let Ok(Output { status, .. }) = run(WHOLE_COMMAND_TASK, &[], Stdio::inherit()) else {
         signals::set_deferred(false);
         return None;
     };

@@ -34,16 +34,12 @@ impl SuiteTask {
     /// Returns the task of this process, or `None` if it is not the child process of a suite.
     pub(super) fn current() -> Option<SuiteTask> {
         let task = subprocess::current_task()?;
-        let mut fields = task.split('/');
+        let (index, width) = task.split_once('/')?;
         Some(SuiteTask {
-            index: fields.next()?.parse().ok()?,
-            width: fields.next()?.parse().ok()?,
-            used_folders: fields.map(String::from).collect(),
+            index: index.parse().ok()?,
+            width: width.parse().ok()?,
+            used_folders: subprocess::task_items(),
         })
-    }
-
-    fn encode(&self) -> String {
-        self.used_folders.iter().fold(format!("{}/{}", self.index, self.width), |task, folder| task + "/" + folder)
     }
 
     /// Reserves the folder `name`, or else the first of `NAME-2`, `NAME-3`, … that no earlier scenario uses.
@@ -118,7 +114,7 @@ impl Suite<'_> {
             }
             reports.push(run_in_child(file, &mut task).unwrap_or_else(|CliError { status, message }| {
                 is_interrupted |= i32::from(status) == EXIT_INTERRUPTED;
-                let plain = anstream::adapter::strip_str(&message).to_string();
+                let plain = crate::strip_styles(&message);
                 print_message(&if plain.contains(file.as_str()) { message } else { format!("{file}: {message}") });
                 ScenarioReport::from_error(file, self.command, status, &plain)
             }));
@@ -142,7 +138,7 @@ pub(super) fn print(report: &SuiteReport, format: VerdictFormat, details: bool) 
 
 /// Runs a scenario in a child process, and records the folder that the child has reserved.
 fn run_in_child(file: &str, task: &mut SuiteTask) -> Result<ScenarioReport, CliError> {
-    let output = subprocess::run(&task.encode(), Stdio::piped());
+    let output = subprocess::run(&format!("{}/{}", task.index, task.width), &task.used_folders, Stdio::piped());
     let stdout = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
     let mut folder = None;
     let mut result = None;

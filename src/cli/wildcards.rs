@@ -45,7 +45,7 @@ fn scenarios_in(directory: &str) -> Vec<OsString> {
     let mut paths = Vec::new();
     for name in crate::sorted_entries(Path::new(directory)).unwrap_or_default() {
         let path = Path::new(directory).join(&name);
-        let is_scenario = path.extension().is_some_and(|extension| extension == "json" || extension == "jsonc");
+        let is_scenario = [".json", ".jsonc"].iter().any(|suffix| name.to_ascii_lowercase().ends_with(suffix));
         if is_scenario && !path.is_dir() && !name.starts_with('.') {
             paths.push(path.into_os_string());
         }

@@ -48,3 +48,36 @@ fn unusual_file_names_get_own_output_directories() {
         assert!(folder.join(&format!("results/{directory}/run-1/summary.json")).is_file(), "{file}");
     }
 }
+
+#[test]
+fn combining_marks_and_joiners_stay_as_written() {
+    const VALUE: &str = "สวัสดี ครับ می\u{200c}خواهم";
+    let step = format!(r#"{{ "at": "0s", "client": "ann", "put": {{ "key": "K", "value": "{VALUE}" }} }}"#);
+    let folder =
+        folder(&[("x.json", &format!(r#"{{ "version": 2, "cluster": {{ "nodes": 3 }}, "script": [{step}] }}"#))]);
+    assert!(folder.run_ok("trace x.json").contains(VALUE));
+}
+
+#[test]
+fn unterminated_escape_code_hides_no_row_of_a_junit_report() {
+    let scenario = LABELLED.replace(r#""-hints""#, r#""a\u001b]""#);
+    let report = combined_output(&folder(&[("x.json", &scenario)]).run("run x.json --format junit"));
+    let screen = report.split_once("<system-out>").unwrap().1;
+    assert!(screen.contains("a\\u{1b}]") && screen.contains("+repair"), "{screen}");
+}
+
+#[cfg(unix)]
+#[test]
+fn list_escapes_a_colour_code_in_a_file_name() {
+    let listed = folder(&[("a\u{1b}[31m.json", LABELLED)]).run_ok("list .");
+    assert!(listed.starts_with("a\\u{1b}[31m"), "{listed:?}");
+}
+
+#[test]
+fn escaped_surrogate_pair_in_a_history_equals_its_character() {
+    let history = r#"{"process": 0, "type": "invoke", "f": "write", "value": "a \ud83d\ude00"}
+{"process": 0, "type": "ok", "f": "write", "value": "a \ud83d\ude00"}
+{"process": 0, "type": "invoke", "f": "read", "value": null}
+{"process": 0, "type": "ok", "f": "read", "value": "a 😀"}"#;
+    folder(&[("h.jsonl", history)]).run_ok("history h.jsonl");
+}

@@ -137,3 +137,24 @@ fn directory_stands_for_its_scenarios() {
         assert_eq!(report("d").lines().count(), report("d/a.jsonc d/b.json").lines().count());
     }
 }
+
+#[test]
+fn directory_includes_files_whose_extension_is_in_capitals() {
+    let folder = scenarios();
+    folder.write("all/a.json", folder.read("a.json"));
+    folder.write("all/B.JSON", folder.read("bad/a.json"));
+    assert_eq!(status(&folder.run("run all")), 1);
+}
+
+#[test]
+#[ignore = "slow"]
+fn directory_may_have_many_files_with_long_names() {
+    let folder = scenarios();
+    // Together the names exceed the 128 KiB that Linux allows for one environment variable.
+    for number in 0..560 {
+        folder.write(&format!("all/{}{number}.json", "a".repeat(240)), "{");
+    }
+    folder.write("all/z.json", folder.read("a.json"));
+    assert_eq!(status(&folder.run("run all -q")), 2);
+    assert!(folder.join("results/z/run-1/manifest.json").exists());
+}

@@ -3,10 +3,11 @@
 //! This module handles compression, encodings, line endings and size limits. Callers parse the resulting text.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
-use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use flate2::read::MultiGzDecoder;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -110,6 +111,11 @@ pub fn decode(bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
         return Err(InputError::new(format!("this file is {format}")));
     }
 
+    if let Some(line) = find_ascii_in_utf16(&bytes) {
+        return Err(InputError::new(format!("the file is UTF-16, but continues in another encoding from line {line}"))
+            .hint("join the parts in an editor, and save the file as UTF-8"));
+    }
+
     let (decoded, is_malformed) = decode_lossy(&bytes);
     let first_invalid = if decoded.text.chars().take(2).any(|c| c == '\0') {
         // UTF-32, and UTF-16 without a mark, can be well-formed in the wrong encoding.
@@ -122,6 +128,20 @@ pub fn decode(bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
     let Some(offset) = first_invalid else { return Ok(decoded) };
     let line = 1 + lone_cr_to_lf(&decoded.text[..offset]).matches('\n').count();
     Err(InputError::new(format!("line {line} is not valid UTF-8 text")).hint("save the file as UTF-8"))
+}
+
+/// Returns the line of a UTF-16 file at which ASCII text was appended. Such text is well-formed UTF-16, so it would pass
+/// as a line of Chinese characters.
+fn find_ascii_in_utf16(bytes: &[u8]) -> Option<usize> {
+    const MIN_BYTES: usize = 32;
+    // A rule of box-drawing characters repeats the same two bytes.
+    const MIN_DISTINCT_BYTES: usize = 8;
+    Encoding::for_bom(bytes).filter(|(encoding, _)| *encoding != UTF_8)?;
+    let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
+    let offset = bytes
+        .windows(MIN_BYTES)
+        .position(|part| part.iter().all(is_text) && BTreeSet::from_iter(part).len() >= MIN_DISTINCT_BYTES)?;
+    Some(1 + decode_lossy(&bytes[..offset + 2]).0.text.matches('\n').count())
 }
 
 /// Decodes text, replacing malformed sequences, and returns whether there were any.
@@ -205,10 +225,10 @@ pub fn escape_control_chars(text: &str) -> Cow<'_, str> {
 /// Quotes and truncates user input for an error message.
 pub fn excerpt(text: &str) -> String {
     const LENGTH: usize = 60;
-    match text.char_indices().nth(LENGTH) {
-        Some((end, _)) => format!("{:?}…", &text[..end]),
-        None => format!("{text:?}"),
-    }
+    let end = text.char_indices().nth(LENGTH).map_or(text.len(), |(end, _)| end);
+    // This reveals invisible characters, which may be the error. Unlike `Debug`, it leaves combining marks alone.
+    let escaped = text[..end].escape_debug().to_string().replace("\\'", "'");
+    format!("\"{escaped}\"{}", if end < text.len() { "…" } else { "" })
 }
 
 #[cfg(test)]

@@ -276,7 +276,16 @@ impl<'a> Topology<'a> {
                 format_list(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
             let nodes = pluralize(members.len(), "node");
             let first = node_name(members[0]);
+            let has_racks = members.iter().any(|index| !self.nodes[*index].row.rack.is_empty());
+            if !has_racks && has_addresses {
+                writer.report_assumed(
+                    &format!("racks of {region}"),
+                    "one rack",
+                    "nodetool status with its Rack column",
+                );
+            }
             let text = match members.len() {
+                _ if !has_racks && has_addresses => format!("{nodes}, named from {first} in {order} order"),
                 1 => format!("{nodes}, named {first}; rack: {racks}"),
                 _ => format!("{nodes}, named from {first} in {order} order; racks: {racks}"),
             };

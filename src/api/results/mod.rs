@@ -340,7 +340,7 @@ impl Results {
             }),
             replay_commands: self.violation_replay_commands(),
             table: Box::new(|| self.summary_table()),
-            terminal_output: anstream::adapter::strip_str(&screen).to_string(),
+            terminal_output: super::strip_styles(&screen),
         }
     }
 

@@ -174,3 +174,30 @@ fn shares_of_a_table_with_missing_rows_do_not_give_the_replication_factor() {
         assert_eq!(import.assumed().iter().any(|finding| finding.subject == "copies"), is_assumed);
     }
 }
+
+const THREE_NODES: &str = "Datacenter: East
+--  Address       Load     Tokens  Owns (effective)  Host ID                               Rack
+UN  198.51.100.1  1.2 GiB  8       100.0%            00000000-0000-4000-8000-00000000000a  1a
+UN  198.51.100.2  1.2 GiB  8       100.0%            00000000-0000-4000-8000-00000000000b  1b
+UN  198.51.100.3  1.2 GiB  8       100.0%            00000000-0000-4000-8000-00000000000c  1c
+";
+
+#[test]
+fn ascii_row_appended_to_utf16_is_refused() {
+    let row = "UN  198.51.100.4  1.2 GiB  8       100.0%            00000000-0000-4000-8000-00000000000d  1d\n";
+    let folder = crate::common::folder(&[]);
+    for appended in [row.to_string(), format!(" {row}")] {
+        let mut bytes: Vec<u8> = format!("\u{feff}{THREE_NODES}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        bytes.extend(appended.bytes());
+        folder.write("status.txt", bytes);
+        folder.assert_refused_with("import status.txt", 2, &["status.txt", "line 6"]);
+    }
+}
+
+#[test]
+fn one_rack_is_an_assumption_if_the_rack_column_is_cut_off() {
+    let cut = Vec::from_iter(THREE_NODES.lines().map(|line| &line[..line.len().min(89)])).join("\n");
+    let is_about_racks = |finding: &dynamo_sim::Finding| finding.subject.starts_with("racks");
+    assert!(super::import(&[&cut]).assumed().iter().any(is_about_racks));
+    assert!(!super::import(&[THREE_NODES]).assumed().iter().any(is_about_racks));
+}

@@ -2,6 +2,7 @@
 //! Tags are ignored in favour of the tagged value, and `#_` discards a value.
 
 use std::fmt;
+use std::str::CharIndices;
 
 use super::Problems;
 
@@ -265,12 +266,18 @@ impl<'a> Reader<'a> {
                     Some('f') => text.push('\u{c}'),
                     Some(c @ ('"' | '\\' | '/')) => text.push(c),
                     Some('u') => {
-                        let digits: String = characters.by_ref().take(4).map(|(_, digit)| digit).collect();
-                        let code = u32::from_str_radix(&digits, 16)
-                            .map_err(|_| EdnError::UnknownEscape(format!("u{digits}")))?;
-                        // Half of a surrogate pair is not a character. It stays escaped so that different strings
-                        // remain different.
-                        text.push_str(&char::from_u32(code).map_or(format!("\\u{code:x}"), String::from));
+                        let mut units = vec![read_code_unit(&mut characters)?];
+                        while characters.as_str().starts_with("\\u") {
+                            characters.nth(1);
+                            units.push(read_code_unit(&mut characters)?);
+                        }
+                        for decoded in char::decode_utf16(units) {
+                            match decoded {
+                                Ok(c) => text.push(c),
+                                // Half of a surrogate pair stays escaped, so that different strings remain different.
+                                Err(half) => text += &format!("\\u{:x}", half.unpaired_surrogate()),
+                            }
+                        }
                     }
                     other => return Err(EdnError::UnknownEscape(other.unwrap_or(' ').into())),
                 },
@@ -279,6 +286,12 @@ impl<'a> Reader<'a> {
         }
         Err(EdnError::EofInString)
     }
+}
+
+/// Reads the four digits after `\u`.
+fn read_code_unit(characters: &mut CharIndices<'_>) -> Result<u16, EdnError> {
+    let digits: String = characters.take(4).map(|(_, digit)| digit).collect();
+    u16::from_str_radix(&digits, 16).map_err(|_| EdnError::UnknownEscape(format!("u{digits}")))
 }
 
 /// Quotes and escapes a string for EDN.

@@ -1,5 +1,6 @@
 //! Formats the verdicts on a history as text and as JSON.
 
+use dynamo_sim_core::measure::humanize::quote;
 use std::fmt::Write as _;
 
 use dynamo_sim_core::check::linear::HistoryVerdict;
@@ -49,10 +50,10 @@ fn truncate_start(text: &str) -> String {
     const MAX_CHARS: usize = 40;
     let count = text.chars().count();
     if count <= MAX_CHARS {
-        return format!("{text:?}");
+        return quote(text);
     }
     let end: String = text.chars().skip(count - MAX_CHARS).collect();
-    format!("…{end:?}")
+    format!("…{}", quote(&end))
 }
 
 fn describe_operation(history: &History, index: usize) -> String {

@@ -2,6 +2,7 @@
 
 use dynamo_sim_core::cluster::{Action, RunConfig};
 use dynamo_sim_core::kernel::{Endpoint, KeyId, NodeId, OpId, SessionId};
+use dynamo_sim_core::measure::humanize::quote;
 use dynamo_sim_core::workload::Routing;
 
 use crate::input_error::InputError;
@@ -32,7 +33,7 @@ pub fn quote_if_needed(text: &str) -> String {
     if !text.is_empty() && !text.contains(|c: char| c.is_control() || c.is_whitespace()) {
         return text.to_string();
     }
-    format!("{text:?}")
+    quote(text)
 }
 
 /// Returns the names of all client groups, with scripted clients last.

@@ -6,6 +6,7 @@ use std::slice::from_ref;
 
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::Span;
+use crate::measure::humanize::quote;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Siblings, Value, Version};
 
@@ -103,6 +104,10 @@ fn check_equal<T: PartialEq>(
     }
 }
 
+fn quote_all(values: &[String]) -> String {
+    format!("[{}]", Vec::from_iter(values.iter().map(|value| quote(value))).join(", "))
+}
+
 /// Fills in the result of a scripted operation: the values in the response, and each deviation from what the step
 /// expects.
 pub(crate) fn check_operation_result(config: &RunConfig, result: &mut StepResult, response: &Siblings) {
@@ -113,7 +118,7 @@ pub(crate) fn check_operation_result(config: &RunConfig, result: &mut StepResult
     check_equal(&mut mismatches, "outcome", &expect.outcome.or(Some(Outcome::Ok)), &result.outcome, display);
     if let Some(expected) = &expect.values {
         check_equal(&mut mismatches, "values", &format_literals(config, expected), &result.values, |values| {
-            format!("{values:?}")
+            quote_all(values)
         });
     }
     if let Some(expected) = &expect.versions {
@@ -274,7 +279,7 @@ fn check_replicas(env: &Environment<'_>, mismatches: &mut Vec<String>, key: KeyI
     for (node, values) in expect.holders.iter().flatten() {
         let actual = format_live_values(config, nodes[node.index()].versions(key));
         let label = format!("values on {}", config.node_names[node.index()]);
-        check_equal(mismatches, &label, &format_literals(config, values), &actual, |values| format!("{values:?}"));
+        check_equal(mismatches, &label, &format_literals(config, values), &actual, |values| quote_all(values));
     }
 }
 

@@ -272,8 +272,8 @@ fn journal_detects_corruption_and_drops_only_torn_last_line() {
                 written.append(run.summary.setting, run.summary.seed, &codec.encode(&run)).expect("it can be written");
             all_runs.push((setting as u32, seed));
             // `Shelf::row` does not decode these fields, so clear them in the expected row.
-            run.row.parts.clear();
-            run.row.expected.clear();
+            run.row.parts = Default::default();
+            run.row.expected = Default::default();
             (run.row.weights, run.row.single_weights, run.row.samples) = Default::default();
             rows.push((position, run.row));
         }

@@ -8,6 +8,7 @@
 mod distributions;
 pub(crate) mod groups;
 mod record;
+mod scoped_list;
 pub(crate) mod slice;
 pub(crate) mod subsets;
 
@@ -22,6 +23,7 @@ use dynamo_sim_data::packed_run::UnknownValues;
 use dynamo_sim_data::{Numbers, RunColumns, add_metrics, metric_values};
 pub use groups::GroupCounts;
 pub use record::{Record, Row, headline, stored_window_metrics};
+pub use scoped_list::ScopedList;
 pub use slice::{MetricSlice, SettingSlice};
 pub use subsets::{OperationSubset, has_regions, stored_client_subsets};
 

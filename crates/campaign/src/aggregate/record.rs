@@ -12,6 +12,7 @@ use dynamo_sim_data::{add_missing_values, metric_value, metric_values};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
+use super::scoped_list::ScopedList;
 use super::subsets::{self, OperationSubset};
 use crate::harms::{CheckHarmKindExt, HarmKind, HarmKindExt};
 use crate::runs::facts::Fact;
@@ -45,20 +46,20 @@ pub struct Row {
     pub groups: Vec<GroupCounts>,
     /// The metrics by window, client group and region. Since journal format 11. This and the fields below are read back
     /// only on demand.
-    pub parts: Vec<(OperationSubset, Values)>,
+    pub parts: ScopedList<OperationSubset, Values>,
     /// The values stored only on request. Since journal format 12.
-    pub asked: Vec<(Query, MetricValue)>,
+    pub asked: ScopedList<Query, MetricValue>,
     /// The values that expectations need. A journal stores them with the run's summary rather than with its row.
-    pub expected: Vec<(Query, MetricValue)>,
+    pub expected: ScopedList<Query, MetricValue>,
     /// The run's time series, if any were requested. Since journal format 12.
     pub series: Option<Box<RunSeries>>,
     /// The denominators of the fractions, rates and means in `columns` and `parts`. Since journal format 13.
-    pub weights: Vec<(OperationSubset, Values)>,
+    pub weights: ScopedList<OperationSubset, Values>,
     /// The denominators of the values in `asked` and `expected`. Since journal format 13.
-    pub single_weights: Vec<(Query, MetricValue)>,
+    pub single_weights: ScopedList<Query, MetricValue>,
     /// The samples of distributions, encoded as strings. The key is the query for the distribution's P99, which stands
     /// for all its percentiles. Since journal format 13.
-    pub samples: Vec<(Query, String)>,
+    pub samples: ScopedList<Query, String>,
 }
 
 impl Row {
@@ -117,9 +118,7 @@ impl Row {
     }
 
     pub fn weight(&self, metric: &Metric, narrow: &QueryFilter) -> Option<f64> {
-        let lists =
-            self.weights.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
-        find_in_lists(lists, metric, narrow)
+        find_in_subsets(&self.weights, metric, narrow)
             .or_else(|| find_by_query(&self.single_weights, metric, narrow).copied())?
             .number()
     }
@@ -142,8 +141,16 @@ impl Row {
 
     /// Looks up a metric for a window, clients, nodes or step among all values of the row.
     pub fn value(&self, metric: &Metric, narrow: &QueryFilter) -> Option<MetricValue> {
-        find_in_lists(self.value_lists(), metric, narrow)
-            .or_else(|| find_by_query(self.requested_values(), metric, narrow).copied())
+        let of_all_clients = match window_name(narrow) {
+            _ if narrow.client.is_some() || narrow.nodes.is_some() || narrow.step.is_some() => None,
+            Some(window) => self.window(window),
+            None => Some(&self.columns),
+        };
+        of_all_clients
+            .and_then(|values| find_metric(values, metric))
+            .or_else(|| find_in_subsets(&self.parts, metric, narrow))
+            .or_else(|| find_by_query(&self.asked, metric, narrow).copied())
+            .or_else(|| find_by_query(&self.expected, metric, narrow).copied())
     }
 
     /// Returns why a query may have no value in this run: the mechanism that it measures was off, or none of its events
@@ -163,7 +170,7 @@ impl Row {
             values
                 .retain(|(stored, _)| stored != metric || !is_match || narrow.nodes.is_some() || narrow.step.is_some());
         }
-        self.asked.insert(0, (query, value));
+        self.asked = [(query, value)].into_iter().chain(self.asked.iter().cloned()).collect();
     }
 
     /// Returns all values grouped by scope, without duplicates.
@@ -222,33 +229,30 @@ fn window_name(narrow: &QueryFilter) -> Option<&String> {
     narrow.window.as_ref().filter(|name| *name != "all")
 }
 
-/// Looks up a metric in value lists, each tagged with its window and clients.
-fn find_in_lists<'a>(
-    lists: impl Iterator<Item = (Option<&'a String>, Option<&'a String>, &'a Values)>,
+fn find_metric(values: &Values, metric: &Metric) -> Option<MetricValue> {
+    Some(values[values.binary_search_by(|entry| entry.0.cmp(metric)).ok()?].1)
+}
+
+fn find_in_subsets(
+    lists: &ScopedList<OperationSubset, Values>,
     metric: &Metric,
     narrow: &QueryFilter,
 ) -> Option<MetricValue> {
-    let wanted =
-        (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_name(narrow), narrow.client.as_ref()))?;
-    let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == wanted);
-    lists.find_map(|(.., values)| Some(values[values.binary_search_by(|entry| entry.0.cmp(metric)).ok()?].1))
+    if narrow.nodes.is_some() || narrow.step.is_some() {
+        return None;
+    }
+    let key = (narrow.client.as_deref(), window_name(narrow).map(String::as_str), None);
+    lists.with_key(key).find_map(|(_, values)| find_metric(values, metric))
 }
 
 /// Looks up the entry for a query, ignoring the order of its nodes.
-fn find_by_query<'a, T: 'a>(
-    entries: impl IntoIterator<Item = &'a (Query, T)>,
-    metric: &Metric,
-    narrow: &QueryFilter,
-) -> Option<&'a T> {
-    entries
-        .into_iter()
-        .find(|(query, _)| query.metric == *metric && is_same_selection(narrow, &query.narrow))
-        .map(|(_, entry)| entry)
-}
-
-fn is_same_selection(narrow: &QueryFilter, stored: &QueryFilter) -> bool {
-    (window_name(stored), &stored.client, &stored.step) == (window_name(narrow), &narrow.client, &narrow.step)
-        && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
+fn find_by_query<'a, T>(entries: &'a ScopedList<Query, T>, metric: &Metric, narrow: &QueryFilter) -> Option<&'a T> {
+    let is_same_selection = |stored: &QueryFilter| {
+        stored.step == narrow.step
+            && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
+    };
+    let key = (narrow.client.as_deref(), window_name(narrow).map(String::as_str), Some(metric));
+    entries.with_key(key).find(|(query, _)| is_same_selection(&query.narrow)).map(|(_, entry)| entry)
 }
 
 /// The data of a run that has just finished.

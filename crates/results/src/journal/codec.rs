@@ -313,7 +313,7 @@ fn decode_part(layout: &Layout, json: &Json) -> Option<(OperationSubset, Values)
 }
 
 /// Decodes pairs of a query name and packed values, skipping names that this build does not know.
-fn decode_by_query<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(Query, T)>> {
+fn decode_by_query<T, L: FromIterator<(Query, T)>>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<L> {
     let known =
         pairs.as_array().into_iter().flatten().filter_map(|pair| Some((pair[0].as_str()?.parse().ok()?, &pair[1])));
     known.map(|(query, packed)| Some((query, unpack(packed.as_str()?)?))).collect()

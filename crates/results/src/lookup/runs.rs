@@ -72,7 +72,10 @@ impl MetricReader<'_> {
             ResultFiles::Sweep(sweep) => rows_from_csv(sweep, &columns),
             ResultFiles::Run(run) => [(
                 (0, run.values.seed),
-                Row { samples: self.read_run_samples()?, ..row_from_summary(&run.values, &columns) },
+                Row {
+                    samples: self.read_run_samples()?.into_iter().collect(),
+                    ..row_from_summary(&run.values, &columns)
+                },
             )]
             .into(),
         };

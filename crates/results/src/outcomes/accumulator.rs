@@ -1,5 +1,7 @@
 //! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
+use std::collections::BTreeMap;
+
 use dynamo_sim_campaign::aggregate::{Distributions, Row};
 use dynamo_sim_campaign::harms::{Harm, HarmExt, HarmKind};
 use dynamo_sim_campaign::statistics::{Approximation, EventCount, LatencyPool, Percentile, PooledQuantile, TAIL_95};
@@ -30,6 +32,8 @@ pub(super) struct OutcomeAccumulator {
     /// The number of real operations per simulated one.
     sample_factor: u64,
     rows: Vec<RowAccumulator>,
+    /// The indices in `rows` for each client group or region.
+    rows_by_clients: BTreeMap<String, Vec<usize>>,
 }
 
 struct RowAccumulator {
@@ -146,7 +150,13 @@ pub(super) fn round_bounds(bounds: Option<(f64, f64)>) -> Vec<Option<f64>> {
 
 impl OutcomeAccumulator {
     pub(super) fn new(classes: &'static [OpClass], compares_phases: bool) -> OutcomeAccumulator {
-        OutcomeAccumulator { classes, compares_phases, sample_factor: 1, rows: Vec::new() }
+        OutcomeAccumulator {
+            classes,
+            compares_phases,
+            sample_factor: 1,
+            rows: Vec::new(),
+            rows_by_clients: BTreeMap::new(),
+        }
     }
 
     pub(super) fn add_run(&mut self, run: &RunData<'_>) {
@@ -167,9 +177,11 @@ impl OutcomeAccumulator {
         if scopes.is_empty() {
             return;
         }
-        let existing = self.rows.iter().position(|row| row.window == window && row.clients == clients);
+        let indices = self.rows_by_clients.entry(clients.into()).or_default();
+        let existing = indices.iter().copied().find(|index| self.rows[*index].window == window);
         let index = existing.unwrap_or(self.rows.len());
         if existing.is_none() {
+            indices.push(index);
             self.rows.push(RowAccumulator::new(window, clients, self.classes));
         }
         self.rows[index].add_run(run, &scopes);

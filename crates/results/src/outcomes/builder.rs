@@ -1,6 +1,6 @@
 //! Builds the outcome table from a run, a sweep, or the stored runs of an earlier format.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use dynamo_sim_campaign::advice::{Advice, PooledLatency};
@@ -125,12 +125,9 @@ pub(crate) fn build_table<E>(
 }
 
 fn with_run_data(row: &Row, latencies: &Distributions, has_throughput: bool, f: impl FnOnce(&RunData<'_>)) {
-    let mut clients: Vec<String> = Vec::new();
-    for name in row.parts.iter().filter_map(|(part, _)| part.clients.as_ref()) {
-        if !clients.contains(name) {
-            clients.push(name.clone());
-        }
-    }
+    let mut seen = BTreeSet::new();
+    let names = row.parts.iter().filter_map(|(part, _)| part.clients.as_ref());
+    let clients = names.filter(|name| seen.insert(*name)).cloned().collect();
     let has_phases = row.windows.iter().any(|(name, _)| name == Window::During.key());
     let metric_value = &|metric: &Metric, narrow: &QueryFilter| row.value(metric, narrow)?.number();
     f(&RunData { clients, has_phases, latencies, metric_value, throughput_row: has_throughput.then_some(row) });

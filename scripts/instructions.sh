@@ -128,6 +128,25 @@ register_history() {
   }'
 }
 
+# The same, but every tenth write times out and takes effect.
+timeout_history() {
+  register_history "$1" | awk '/:f :write/ { sub(/:process 0/, ":process " 2 * writer) }
+    /:ok, :f :write/ && ++writes % 10 == 0 { sub(/:ok/, ":info"); writer++ } { print }'
+}
+
+# A report of a run with 200 client groups, against 20.
+groups() {
+  local groups counts=()
+  for groups in 20 200; do
+    seq $groups | awk 'BEGIN { printf "{\"version\":2,\"duration\":\"200ms\",\"cluster\":{\"nodes\":5},\"clients\":[" }
+      { printf "%s{\"name\":\"g%d\",\"rate\":\"50/s\"}", (NR > 1 ? "," : ""), $1 }
+      END { print "],\"script\":[{\"at\":\"50ms\",\"for\":\"50ms\",\"crash\":\"n3\"}]}" }' >"$work/groups.json"
+    "$work/dynamo-sim" run "$work/groups.json" --quiet --out "$work/groups-$groups" >&2
+    counts+=($(each groups file 1 report "$work/groups-$groups" | awk '{ print $4 }'))
+  done
+  awk "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", \"groups\", ${counts[1]} / ${counts[0]} }"
+}
+
 # A scenario of scripted puts and gets.
 scripted_operations() {
   seq "$1" | awk 'BEGIN { printf "{\"version\":2,\"cluster\":{\"nodes\":5},\"script\":[" } {
@@ -158,7 +177,7 @@ each() {
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
 export -f steady growth backlog siblings longer step crashes joining writers extending resuming deleting each
-export -f tenfold register_history scripted_operations
+export -f tenfold register_history timeout_history groups scripted_operations
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -194,6 +213,8 @@ extending
 resuming
 deleting
 tenfold register 1000 register_history history
+tenfold timeouts 1000 timeout_history history
+groups
 tenfold script 400 scripted_operations run --quiet --force --out $work/script
 each crashes fault 20000 validate benches/cost/many-crashes.json
 each idle day 30 run benches/cost/idle.json --quiet --out $work/idle
@@ -216,5 +237,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     if (verdict != "held") over = over sprintf("more than 3 %% above its figure: %s %s %s, %s against %s\n", $1, $2, $3, $4, old)
   }
   # Last, since the end of a log may be all that is shown.
-  END { printf "%s", over; exit held < 33 }' "$known" "$work/now"
+  END { printf "%s", over; exit held < 35 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -52,3 +52,19 @@ fn repeated_value_stays_inconclusive_beyond_budget() {
     let key = key_after_burst(&[write(101), unknown_write(101), write(102), read(101)], "", 3);
     assert_eq!(key["verdict"], "undecided");
 }
+
+#[test]
+fn register_with_many_unknown_outcomes_is_decided() {
+    let event = |process, kind, function, value: &str| format!("{process} :{kind} :{function} {value}\n");
+    let mut history = String::new();
+    for value in 1..=200 {
+        let text = value.to_string();
+        history += &(event(value, "invoke", "write", &text) + &event(value, "info", "write", &text));
+        history += &(event(0, "invoke", "read", "nil") + &event(0, "ok", "read", &text));
+    }
+    // Value 199 was read and then overwritten, so it cannot return.
+    let stale = history.clone() + &event(0, "invoke", "read", "nil") + &event(0, "ok", "read", "199");
+    let folder = crate::common::folder(&[("legal.txt", &history), ("stale.txt", &stale)]);
+    folder.run_ok("history legal.txt");
+    folder.assert_exit("history stale.txt", 1, &["801"]);
+}

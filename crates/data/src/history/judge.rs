@@ -123,15 +123,19 @@ fn check_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
     KeyReport { key, operations: count, verdict, begins_with, regular, widening_ns }
 }
 
-/// Checks a register. If the search exceeds its budget but each value identifies its write, the register is decided
-/// without a search: it is linearizable if and only if its reads need no widening.
+/// Checks a register. If each value identifies its write, it is linearizable if and only if its reads need no widening.
+/// That decides it where a search, which explains a violation better, exceeds its budget or would not take linear time.
 fn check_register(initial: Option<i64>, calls: &[Operation<RegisterCall>], budget: u64) -> HistoryVerdict {
-    let verdict = check(&Register { initial }, calls, budget);
-    if !matches!(verdict, HistoryVerdict::Undecided { .. }) {
-        return verdict;
-    }
+    /// Each state of the search holds one bit for every operation of unknown outcome.
+    const MAX_OPEN_FOR_SEARCH: usize = 64;
+    let search = || check(&Register { initial }, calls, budget);
+    let is_cheap = calls.iter().filter(|call| call.returned.is_none()).count() <= MAX_OPEN_FOR_SEARCH;
+    let undecided = match is_cheap.then(search) {
+        undecided @ (None | Some(HistoryVerdict::Undecided { .. })) => undecided,
+        Some(verdict) => return verdict,
+    };
     match least_widening(initial, calls) {
-        Widening::CannotTell => verdict,
+        Widening::CannotTell => undecided.unwrap_or_else(search),
         Widening::Enough(0) => HistoryVerdict::Legal,
         Widening::Enough(_) | Widening::Never => blame_first_illegal_read(initial, calls),
     }

@@ -416,3 +416,33 @@ fn playback_opens_on_key_of_violation() {
     assert_eq!(opening_key(&three_owner_scenario(steps), r#"expect=[{ "property": "read_your_writes" }]"#), "L");
     assert_eq!(opening_key(&three_owner_scenario(steps), "expect=[]"), "J");
 }
+
+#[test]
+#[ignore = "needs a browser"]
+fn playback_opens_at_the_time_of_any_violation() {
+    const SCENARIO: &str = r#"{ "version": 2, "duration": "2s", "settle": "0s",
+      "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 }, "versioning": "last_write_wins", "hints": "off" },
+      "network": { "within_region": { "exponential": { "mean": "20ms" } } },
+      "clients": [ { "count": 3, "rate": "60/s", "keys": 2, "mix": { "get": 2, "update": 1 } } ],
+      "script": [ { "at": "500ms", "skew": { "nodes": "n1", "by": "1s" } } ] }"#;
+    let mut pages = Vec::new();
+    let mut times = Vec::new();
+    for property in dynamo_sim::Property::ALL.iter().map(|property| property.name()) {
+        let folder = folder(&[("x.json", SCENARIO)]);
+        let expect = format!(r#"--set expect=["{property}"]"#);
+        // The terminal's report gives the time of the first violation.
+        let report = text(&folder.run(&format!("replay x.json {expect}")).stdout);
+        let Some((_, rest)) = report.split_once(&format!("{property}: violated")) else { continue };
+        let Some((time, _)) = rest.split_once("\n      at ").and_then(|(_, rest)| rest.split_once(':')) else {
+            continue;
+        };
+        times.push(dynamo_sim::parse::duration(time).unwrap().as_secs_f64() * 1e3);
+        folder.run_ok(&format!("trace x.json {expect} --format html -o x.html"));
+        pages.push(folder.read("x.html"));
+    }
+    assert!(times.len() >= 4, "{times:?}");
+    let opened = eval_in_pages(&pages, "const player = await playback; return player.run.ms(player.at);");
+    for (opened, time) in opened.iter().zip(times) {
+        assert!((opened.as_f64().unwrap() - time).abs() < 1.0, "opens at {opened} ms instead of {time} ms");
+    }
+}

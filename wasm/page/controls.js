@@ -43,13 +43,6 @@ function nodes(text) {
   return names.every(Boolean) ? names : [];
 }
 
-/** Of a constant, or the mean of an exponential distribution; others have no such number. */
-const milliseconds = (value) => {
-  const said = value?.exponential?.mean ?? value;
-  const [, number, unit] = (typeof said === "string" && /^([\d.]+)(us|ms|s)$/.exec(said)) || [];
-  return number && Number(number) * { us: 1e-3, ms: 1, s: 1e3 }[unit];
-};
-
 /** A choice among a few numbers or words. A store has other defaults than `fallback`. */
 const choice = (name, path, fallback, options, title) => ({
   name, path, title, read: (text) => text.get(path) ?? (text.get(["store"]) ? undefined : fallback), options, write: (text, value) => text.with(path, value),
@@ -58,7 +51,7 @@ const choice = (name, path, fallback, options, title) => ({
 /** A delay by chance, as its mean. */
 const delay = (name, path, options, title) => ({
   name, path, title, options: () => options, label: (value) => `${value} ms`,
-  read: (text) => milliseconds(text.get(path)),
+  read: (text) => options.find((value) => (text.get([...path, "exponential", "mean"]) ?? text.get(path)) === `${value}ms`) ?? (text.get(path) && "as written"),
   write: (text, value) => text.with(path, { exponential: { mean: `${value}ms` } }),
 });
 
@@ -79,12 +72,12 @@ function fault(name, title, what) {
     return fields.some(([field, value]) => field !== "about" && field !== "name" && mentions(value, name));
   };
   return {
-    name, title, path: ["script"], options: () => [false, true], label: (value) => (value ? "on" : "off"),
+    name, title, needsDuration: true, path: ["script"], options: () => [false, true], label: (value) => (value ? "on" : "off"),
     read: (text) => place(text) >= 0 || (isWritten(text) && "as written"),
     isOpen: (text) => nodes(text).length > 1 && (place(text) >= 0 ? !isReferredTo(text) : !isWritten(text)),
-    write(text, value) {
+    write(text, value, durationMs = 0) {
       if (!value) return text.with(text.get(["script"]).length > 1 ? ["script", place(text)] : ["script"], undefined);
-      const sixth = Math.round(milliseconds(text.get(["duration"])) / 6);
+      const sixth = Math.round(durationMs / 6);
       const when = sixth > 0 ? { at: `${2 * sixth}ms`, for: `${sixth}ms` } : { at: "0ms" };
       const step = { name, ...when, ...what(text) };
       return text.with(["script", (text.get(["script"]) ?? []).length], step);
@@ -164,7 +157,7 @@ function objectText(source) {
   }
 }
 
-/** Shows the settings of a text. `change` gets the text that a choice makes. */
+/** Shows the settings of a text. `change` gets a function that makes the text of a choice, given one that has the program parse a duration. */
 export function showControls(place, source, change) {
   const text = objectText(source);
   // The controls still belong to an earlier text, which a choice would bring back.
@@ -180,7 +173,10 @@ export function showControls(place, source, change) {
     const label = control.label ?? String;
     const select = el("select", {
       disabled: !isOpen,
-      onchange: () => change(control.write(text, options[select.selectedIndex - (known ? 0 : 1)]).text),
+      onchange: () => change(async (milliseconds) => {
+        const value = options[select.selectedIndex - (known ? 0 : 1)];
+        return control.write(text, value, control.needsDuration ? await milliseconds(text.get(["duration"])) : undefined).text;
+      }),
     }, !known && el("option", { selected: true, disabled: true }, isVaried ? "varied" : now === undefined ? "–" : "as written"),
     options.map((value) => el("option", { selected: value === now }, label(value))));
     const title = isVaried ? "varied by the scenario's sweep" : control.title;

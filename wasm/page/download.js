@@ -7,10 +7,10 @@ export function save(name, content) {
   URL.revokeObjectURL(link.href);
 }
 
-/** Saves a scenario as a file that the program runs, with the data files of its example. */
-export function download({ name, text, ofExample = {} }) {
+/** Saves a scenario as a file that the program runs, with the data files of examples that it needs. */
+export function download({ name, text }, files = {}) {
   save(fileName(name, text), text);
-  for (const [file, bytes] of Object.entries(ofExample)) if (text.includes(file)) save(file, Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
+  for (const [file, bytes] of Object.entries(files)) save(file, Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
 }
 
 /** The editor allows comments, which the program reads only from a `.jsonc` file. */

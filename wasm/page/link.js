@@ -5,7 +5,7 @@ async function through(stream, bytes) {
 }
 
 /** Bytes that were packed by gzip and written as base 64. */
-export const unpacked = (text) => through(new DecompressionStream("gzip"), Uint8Array.fromBase64(text));
+export const unpacked = async (text) => through(new DecompressionStream("gzip"), Uint8Array.fromBase64(text));
 
 export async function toLink(shared) {
   const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify(shared)));

@@ -4,7 +4,9 @@ import { CHALLENGES, FREE_PLAY } from "./cluster/challenges.js";
 import { Cluster } from "./cluster/cluster.js";
 import { SavedSteps } from "./cluster/saved.js";
 import { recognized, textOf } from "./cluster/scenario.js";
+import { AND } from "./cluster/words.js";
 import { download } from "./download.js";
+import { openedFiles, shippedFiles } from "./files.js";
 import { Hand, compiled } from "./hand.js";
 import { clusterLink, comparedWithLink, fromLink, toLink } from "./link.js";
 import { Workbench } from "./workbench.js";
@@ -70,7 +72,7 @@ $("to-workbench").onclick = async () => {
   if (!workbench.hasCluster || current.text === handedOver) return;
   // So does what somebody has written. The menu leads to the cluster's scenario.
   if (workbench.isEdited) {
-    $("example").value = workbench.keep();
+    workbench.keep();
     return;
   }
   handedOver = current.text;
@@ -101,26 +103,23 @@ async function copy(text) {
   return navigator.clipboard.write([new ClipboardItem({ "text/plain": text.then((ready) => new Blob([ready], { type: "text/plain" })) })]);
 }
 
-function hasOpenedFiles() {
-  const { files, ofExample = {} } = workbench.source;
-  return Object.keys(files).some((name) => !(name in ofExample) && (workbench.text.includes(name) || workbench.text.includes('"extends"')));
-}
-
 $("share").onclick = async () => {
   const sharing = putIntoAddress();
   const copied = await copy(sharing.then(() => location.href)).then(() => true, () => false);
   const shared = await sharing;
   const ran = shared.isCheck ? "the scenario and its check" : "the scenario, the seed and the digest";
   const contents = shared.digest ? ran : "the scenario, which has not run yet";
-  const lacks = $("cluster").hidden && hasOpenedFiles() ? " The files that you opened with it are not in the link." : "";
+  const own = $("cluster").hidden ? openedFiles(shared.text, workbench.source.files) : [];
+  const lacks = own.length > 0 ? ` It lacks ${AND.format(own)}, which you must send too.` : "";
   tell((copied ? `Link copied. It contains ${contents}.` : `The address of this page now contains ${contents}.`) + lacks);
 };
 $("download").onclick = async () => {
   if (!$("cluster").hidden) return download(await cluster.current());
   const current = workbench.current();
-  download({ ...current, ofExample: workbench.source.ofExample });
+  const own = openedFiles(current.text, workbench.source.files);
+  download(current, Object.fromEntries(Object.entries(shippedFiles(current.text)).filter(([name]) => !own.includes(name))));
   const check = current.isCheck && `This verdict comes from "dynamo-sim check ${workbench.request.name} --seeds ${current.seeds[1]}". To download one failing run, play it first.`;
-  tell([check, hasOpenedFiles() && "Save the scenario where its paths resolve to the files that you opened with it."].filter(Boolean).join(" "));
+  tell([check, own.length > 0 && `Save the scenario where its paths resolve to ${AND.format(own)}.`].filter(Boolean).join(" "));
 };
 $("cluster").addEventListener("click", () => {
   hasUsedCluster = true;
@@ -144,7 +143,7 @@ async function openLink(hash) {
     showTab("workbench");
     linked = undefined;
     const opening = workbench.openLink(shared);
-    if (workbench.own.length > 0) tell("This scenario comes from the link. Your own scenarios are in the Scenario menu.");
+    if (!$("own").hidden) tell("This scenario comes from the link. Your own scenarios are in the Scenario menu.");
     await opening;
     linked = workbench.isEdited ? "" : workbench.text;
     return dropOutdatedLink(workbench.text);
@@ -152,7 +151,7 @@ async function openLink(hash) {
   hasUsedCluster ||= Boolean(live);
   showTab("cluster");
   if (live) {
-    await cluster.load(live, shared.rewoundTo);
+    await cluster.load(live, { rewoundTo: shared.rewoundTo, isShared: true });
     isLinkedCluster = (scenario) => textOf(scenario) === textOf(live);
     if (!shared.digest) return;
     const { text, isSame } = comparedWithLink(shared, (await cluster.current()).digest, DATA.program);

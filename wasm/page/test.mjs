@@ -7,6 +7,8 @@ import { join, resolve } from "node:path";
 import { openPage, runAll } from "./browser.mjs";
 import { seeded } from "./cluster/tests/student.mjs";
 import { fromLink, toLink } from "./link.js";
+import exampleTests from "./tests/examples.mjs";
+import savingTests from "./tests/saving.mjs";
 
 const QUICKSTART = /digest ([0-9a-f]{32})/;
 
@@ -168,12 +170,12 @@ const tests = {
     await second.goto(page.url() + await toLink({ name: "theirs", text: CART }));
     await second.locator("#told", { hasText: "in the Scenario menu" }).waitFor();
     await write(second, CART.replace("4s", "3s"));
+    await second.locator("#own option").nth(1).waitFor({ state: "attached" });
     await write(page, withFile.replace("10s", "6s"));
     await page.reload();
     await state(/seed 1 · digest/);
     assert.match(await text(page), /"6s"/);
     assert.equal(await page.locator("#own option").count(), 2);
-    page.once("dialog", (dialog) => dialog.accept());
     await page.click("#forget");
     await page.reload();
     await state(/seed 1 · digest/);
@@ -196,6 +198,7 @@ const tests = {
     const texts = [...paths.flatMap((path) => Array.from({ length: 5 }, () => drawn(path))), "null", "7", "{ ]", '{ "name": 5 }', withoutBrackets];
     for (const written of texts) {
       await write(page, written);
+      await page.evaluate(() => dispatchEvent(new Event("blur")));
       const stored = await page.evaluate(() => JSON.parse(localStorage.getItem(`dynamo-sim.editor.text.${localStorage.getItem("dynamo-sim.editor.last")}`)));
       assert.deepEqual([stored?.text, typeof stored?.name], [written, "string"]);
       assert.ok(await page.isVisible("#outdated"), written);
@@ -233,13 +236,15 @@ const tests = {
   async "turning a fault on and off leaves the scenario as it was"() {
     const { page, close } = await open();
     const crash = page.locator(".control", { hasText: "crash" }).locator("select");
-    const own = { ...JSON.parse(CART), series: ["ops.count"], show: { metrics: ["get.latency.p50"] } };
+    const own = { ...JSON.parse(CART), duration: "1min", series: ["ops.count"], show: { metrics: ["get.latency.p50"] } };
     const current = async () => JSON.parse(read(await downloaded(page, "#download")));
     for (const scenario of [own, { ...own, script: [{ at: "1s", for: "1s", pause: "n2" }] }]) {
       await write(page, JSON.stringify(scenario));
       await crash.selectOption("on");
-      assert.equal((await current()).script.at(-1).crash, "n1");
+      await page.locator(".cm-content", { hasText: '"crash"' }).waitFor();
+      assert.deepEqual((await current()).script.at(-1), { name: "crash", at: "20000ms", for: "10000ms", crash: "n1" });
       await crash.selectOption("off");
+      await page.locator(".cm-content", { hasNotText: '"crash"' }).waitFor();
       assert.deepEqual(await current(), scenario);
     }
     await write(page, JSON.stringify({ ...own, script: [{ name: "crash", at: "1s", for: "1s", crash: "n1" }], show: { metrics: ["ops.count in crash"] } }));
@@ -589,4 +594,4 @@ const tests = {
   },
 };
 
-await runAll(tests);
+await runAll({ ...tests, ...savingTests({ open, write, text }), ...exampleTests({ open, write, program, downloaded }) });

@@ -4,12 +4,13 @@ import { parse } from "jsonc-parser";
 import { showControls, single, withSeeds } from "./controls.js";
 import { fileName, save } from "./download.js";
 import { editor } from "./editor.js";
+import { shippedFiles } from "./files.js";
 import { Hand } from "./hand.js";
 import { comparedWithLink, hasOldAxes } from "./link.js";
 import { opened } from "./opening.js";
 import { checkWords, kindOf, ofCheck, ofRun } from "./outcome.js";
+import { append, filesOf, lastRevision, rememberLast, scenarios, setDeleted, timeOf } from "./revisions.js";
 import { offer, pngOf } from "./saving.js";
-import { forget, rememberLast, store, storedTexts } from "./texts.js";
 
 const $ = (id) => document.getElementById(id);
 const FIRST = ["quickstart", "quorum-choice", "clock-divergence", "cart-split-brain"];
@@ -19,6 +20,8 @@ const CHECKED = ["1", "100"];
 const CLUSTER = "cluster:";
 /** The values in that menu for the user's own texts begin with this. */
 const OWN = "own:";
+/** A text is saved after so long a pause in typing, and whenever it leaves the editor or the page is hidden. */
+const SAVE_AFTER_MS = 1000;
 const SKELETON = `{ "version": 2, "duration": "10s",
   "cluster": { "nodes": 5, "replication": { "n": 3, "r": 2, "w": 2 } },
   "clients": [ { "name": "app", "rate": "200/s", "keys": 100 } ],
@@ -63,7 +66,8 @@ function fillMenu() {
     el("option", { value: "", hidden: true }, "a new scenario"),
     el("optgroup", { label: "Yours, saved in this browser", id: "own", hidden: true }),
     el("optgroup", { label: "Start here" }, first.map(option)),
-    el("optgroup", { label: "All examples" }, DATA.examples.filter((example) => !first.includes(example)).map(option)));
+    el("optgroup", { label: "All examples" }, DATA.examples.filter((example) => !first.includes(example)).map(option)),
+    el("optgroup", { label: "Deleted; choose one to restore it", id: "deleted", hidden: true }));
 }
 
 export class Workbench {
@@ -71,10 +75,13 @@ export class Workbench {
   constructor(module, currentCluster, onChange) {
     // One worker runs the scenario, and the other checks what is typed meanwhile.
     Object.assign(this, { module, runner: new Hand(module, DATA.worker), checker: new Hand(module, DATA.worker), requestCount: 0 });
-    // `source` is what was last put into the editor, and `own` has the user's texts that gave way to another.
-    Object.assign(this, { source: { name: "scenario", text: "", files: {} }, own: [] });
-    const change = (text) => {
-      this.editor.text = text;
+    // `source` is what was last put into the editor, with the `revision` that was last saved of it. `undoHistories` are by scenario.
+    Object.assign(this, { source: { name: "scenario", text: "", files: {} }, undoHistories: new Map() });
+    const change = async (write) => {
+      const { text } = this;
+      const written = await write((duration) => this.milliseconds(duration));
+      if (text !== this.text) return undefined;
+      this.editor.text = written;
       return this.wasCheckAsked ? this.checkProperties() : this.run();
     };
     this.editor = editor($("editor"), DATA.schema, (text) => this.check(text), (text) => {
@@ -87,18 +94,26 @@ export class Workbench {
       });
     });
     fillMenu();
-    const { all, last } = storedTexts();
-    all.forEach((source) => this.list(source));
-    /** The user's text that the editor had when the page was left. */
-    this.resumed = last;
+    this.listSaved();
+    /** The revision that the editor had when the page was left. */
+    this.resumed = lastRevision();
     $("example").onchange = async ({ target: { value } }) => {
       if (value === CLUSTER) return this.openCluster(await currentCluster());
-      return value.startsWith(OWN) ? this.open(this.own[value.slice(OWN.length)]) : this.openExample(value);
+      if (!value.startsWith(OWN)) return this.openExample(value);
+      this.saveRevision();
+      return this.openRevision(scenarios().find(({ id }) => OWN + id === value).latest);
     };
+    $("version").onchange = ({ target: { value } }) => this.openRevision(scenarios().flatMap(({ all }) => all).find(({ id }) => id === value));
+    addEventListener("storage", () => this.listSaved());
+    for (const event of ["pagehide", "visibilitychange", "blur"]) addEventListener(event, () => this.saveRevision());
     $("new").onclick = () => this.openNew();
     $("forget").onclick = () => this.forget();
     $("run").onclick = () => this.run();
-    $("again").onclick = () => this.runWithSeeds(([first]) => Array(2).fill(String(BigInt.asUintN(64, BigInt(first) + 1n))));
+    $("again").onclick = () => this.runWithSeeds((seeds) => {
+      const [first, last] = seeds.map(BigInt);
+      const next = BigInt.asUintN(64, last + 1n);
+      return [next, next + last - first].map(String);
+    });
     $("many").onclick = () => this.runWithSeeds(() => ["1", String(MANY)]);
     $("properties").onclick = () => this.checkProperties();
     $("stop").onclick = () => this.runner.stop();
@@ -109,7 +124,10 @@ export class Workbench {
     $("to-results").onclick = () => this.show("results");
     $("to-playback").onclick = () => this.show("playback");
     $("program").textContent = DATA.program;
-    addEventListener("beforeunload", (event) => this.isUnkept && event.preventDefault());
+    addEventListener("beforeunload", (event) => {
+      this.saveRevision();
+      if (this.isUnkept) event.preventDefault();
+    });
     // Before the editor gets the key, which would insert a line.
     addEventListener("keydown", (event) => {
       if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || $("workbench").hidden) return;
@@ -128,11 +146,12 @@ export class Workbench {
     return this.text !== this.source.text && this.text.trim() !== "";
   }
 
-  /** A text keeps the name of its example until it is about something else. */
+  /** A text has the name that it states. Otherwise it keeps the name of its example until it is about something else. */
   get name() {
     const [now, before] = [this.text, this.source.text].map(fieldsOf);
-    if (this.source.isOwn || !this.isEdited || (now.about && now.about === before.about)) return this.source.name;
-    return typeof now.name === "string" && /^[\w-]+$/.test(now.name) ? now.name : "scenario";
+    if (!this.source.isOwn && !this.isEdited) return this.source.name;
+    if (typeof now.name === "string" && /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_-]*$/u.test(now.name)) return now.name;
+    return this.source.isOwn || (now.about && now.about === before.about) ? this.source.name : "scenario";
   }
 
   /** The scenario as the module takes it. It has the name of its download, so the commands in answers work on that. */
@@ -193,59 +212,97 @@ export class Workbench {
     $("download").textContent = this.playedRun && !$("workbench").hidden ? `Download seed ${this.playedRun.seeds[0]}${this.playedRun.isSweep ? " of all settings" : ""}` : "Download";
   }
 
-  /** Stores the text if it is the user's, and marks the results of another. */
+  /** Has the text saved soon if it is the user's, and marks the results of another. */
   onText() {
     const { source, text } = this;
     const isOwn = source.isOwn || this.isEdited;
-    if (!isOwn) forget(source);
-    // An editor that has been emptied is about to get another text.
-    const unkept = isOwn && text.trim() !== "" ? store(source, this.name, text) : undefined;
-    rememberLast(source);
-    this.isUnkept ||= unkept === "text";
-    Object.assign($("unkept"), { textContent: UNKEPT[unkept] ?? "", hidden: !unkept });
+    // An editor that has been emptied is about to get another text, and the one before it is still to be saved.
+    if (text.trim() !== "") {
+      const isSaved = source.revision?.text === text && source.revision.files === source.files;
+      this.unsaved = isOwn && !isSaved ? { name: this.name, text, oldAxes: source.oldAxes, files: source.files } : undefined;
+      if (!this.unsaved) rememberLast(isOwn ? source.revision : undefined);
+    }
+    clearTimeout(this.saveTimer);
+    this.saveTimer = setTimeout(() => this.saveRevision(), SAVE_AFTER_MS);
     $("forget").hidden = !isOwn;
     this.markAge();
   }
 
-  /** Adds a text of the user to the menu. */
-  list(source) {
-    $("own").append(el("option", { value: OWN + this.own.length }, `${this.own.length + 1}: ${source.name}`));
-    $("own").hidden = false;
-    this.own.push(source);
+  saveRevision() {
+    const { source, unsaved } = this;
+    if (!unsaved) return;
+    this.unsaved = undefined;
+    const wasChosen = source.revision && $("example").value === OWN + source.revision.scenario;
+    source.revision = append(source.revision, unsaved);
+    rememberLast(source.revision);
+    const { lacks } = source.revision;
+    this.isUnkept ||= lacks === "text";
+    Object.assign($("unkept"), { textContent: UNKEPT[lacks] ?? "", hidden: !lacks });
+    this.listSaved(wasChosen);
   }
 
-  /** Puts the text into the menu, where no other replaces it, and returns its value there. */
-  keep() {
-    if (!this.own.includes(this.source)) {
-      this.source = { ...this.source, name: this.name, isOwn: true };
-      this.list(this.source);
+  /** Fills the menus with the user's scenarios, and with the versions of the one in the editor. `isChosen` selects that one. */
+  listSaved(isChosen = false) {
+    const { revision } = this.source;
+    const value = isChosen ? OWN + revision.scenario : $("example").value;
+    const all = scenarios();
+    for (const [group, isWanted] of [["own", false], ["deleted", true]]) {
+      const options = all.flatMap(({ id, latest, isDeleted }, at) => (isDeleted === isWanted ? el("option", { value: OWN + id }, `${at + 1}: ${latest.name}`) : []));
+      refill($(group), options).hidden = options.length === 0;
     }
-    this.source.text = this.text;
-    return OWN + this.own.indexOf(this.source);
+    $("example").value = value;
+    const versions = all.find(({ id }) => id === revision?.scenario)?.all ?? [];
+    refill($("version"), versions.toReversed().map((one) => el("option", { value: one.id, selected: one.id === revision.id }, new Date(timeOf(one)).toLocaleString())));
+    $("versions").hidden = versions.length < 2;
+  }
+
+  /** Makes the text one of the user's own scenarios, and selects it in the menu. */
+  keep() {
+    Object.assign(this.source, { name: this.name, text: this.text, isOwn: true });
+    this.onText();
+    this.saveRevision();
+    this.listSaved(Boolean(this.source.revision));
   }
 
   async forget() {
-    if (!confirm(`Delete "${this.name}" and its files from this browser?`)) return;
-    forget(this.source);
-    $("own").querySelector(`[value="${OWN}${this.own.indexOf(this.source)}"]`)?.remove();
-    $("own").hidden = !$("own").firstChild;
-    this.source = { name: "scenario", text: this.text, files: {} };
+    this.saveRevision();
+    if (this.source.revision) setDeleted(this.source.revision, true);
     await this.openNew();
   }
 
   /** The live cluster has taken over the text. */
   release() {
-    this.source = { ...this.source, text: this.text };
+    this.saveRevision();
+    this.source = { ...this.source, text: this.text, revision: undefined };
     this.onText();
   }
 
   put(source) {
-    if (this.isEdited) this.keep();
-    this.source.editorState = this.editor.state;
-    this.source = this.own.includes(source) ? source : { files: {}, ...source };
-    this.editor.open(source.text, source.editorState);
+    this.saveRevision();
+    if (this.source.revision) this.undoHistories.set(this.source.revision.scenario, this.editor.state);
+    this.source = { files: {}, ...source };
+    this.editor.open(source.text, this.undoHistories.get(source.revision?.scenario));
     // The editor has line ends of its own.
     this.source.text = this.text;
+    this.listSaved(Boolean(source.revision));
+  }
+
+  /** Opens a saved text, which also restores it if it was deleted. */
+  putRevision(saved) {
+    const revision = { ...saved, files: filesOf(saved) };
+    setDeleted(revision, false);
+    this.put({ name: revision.name, text: revision.text, oldAxes: revision.oldAxes, files: revision.files, isOwn: true, revision });
+  }
+
+  openRevision(revision) {
+    this.putRevision(revision);
+    return this.run();
+  }
+
+  /** The length of a duration as the program reads it; 0 if it is none. */
+  async milliseconds(text) {
+    this.parser ??= new Hand(this.module, DATA.worker);
+    return (await this.parser.ask({ do: "duration", text }))?.ms ?? 0;
   }
 
   open(source, link) {
@@ -260,8 +317,7 @@ export class Workbench {
 
   /** Opens the text that the user has left the page with. */
   resume() {
-    $("example").value = OWN + this.own.indexOf(this.resumed);
-    return this.open(this.resumed);
+    return this.openRevision(this.resumed);
   }
 
   openCluster({ name, text }) {
@@ -270,13 +326,15 @@ export class Workbench {
 
   openExample(name) {
     const { text, files } = DATA.examples.find((example) => example.name === name);
-    return this.open({ name, text: name === "quorum-choice" ? single(text) : text, files, ofExample: files });
+    return this.open({ name, text: name === "quorum-choice" ? single(text) : text, files });
   }
 
   /** A link of the manual has no digest, and may leave the seeds to its scenario. */
   async openLink(shared) {
-    const { files } = DATA.examples.find(({ name }) => name === shared.name) ?? { files: {} };
-    this.put({ name: shared.name, text: shared.text, files, ofExample: files, oldAxes: hasOldAxes(shared) ? axesOf(shared.text) : undefined });
+    // The sender's own page still has the files that the link lacks.
+    const saved = scenarios().flatMap(({ all }) => all).findLast(({ text }) => text === shared.text);
+    const files = { ...shippedFiles(shared.text), ...(saved && filesOf(saved)) };
+    this.put({ name: shared.name, text: shared.text, files, oldAxes: hasOldAxes(shared) ? axesOf(shared.text) : undefined });
     $("example").value = shared.name;
     if (shared.isCheck) return this.checkProperties(shared);
     return (shared.seeds ? this.runWithSeeds(() => shared.seeds.map(String), shared) : this.run(shared));
@@ -291,7 +349,7 @@ export class Workbench {
     if (found.scenario) {
       // A base may be the one that was opened before.
       this.put({ ...found.scenario, files: { ...this.source.files, ...found.files }, isOwn: true });
-      $("example").value = this.keep();
+      this.keep();
     } else this.source.files = { ...this.source.files, ...found.files };
     this.onText();
     await this.check(this.text);
@@ -316,6 +374,9 @@ export class Workbench {
   async ask(request, activity) {
     const number = ++this.requestCount;
     $("stop").disabled = false;
+    // A request about the results on the page would cancel the run that is to replace them.
+    const lockResults = (isLocked) => document.querySelectorAll("#to-playback, #save, #setting, #failing button").forEach((control) => { control.disabled = isLocked; });
+    lockResults(activity === "running" || activity === "checking");
     // Before its first work the module is being compiled.
     let begin = performance.now();
     this.module.then(() => { begin = performance.now(); });
@@ -323,6 +384,7 @@ export class Workbench {
     const answer = await this.runner.ask(request, (share) => this.say(`${activity}: ${Math.floor(share * 100)} %`));
     if (number !== this.requestCount) return undefined;
     $("stop").disabled = true;
+    lockResults(false);
     if (!answer) this.say("stopped");
     else if (answer.panic !== undefined) {
       const seed = request.do === "play" ? `seed ${request.seeds[0]}` : "the seeds";
@@ -411,7 +473,7 @@ export class Workbench {
     const kind = compared && !compared.isSame ? "bad" : kindOf(parts);
     this.shown = { ...outcome, request, parts, kind, played: outcome.failing[0] ?? { seed: outcome.seeds[0] } };
     // The menu must not go on naming the example that a new text has replaced.
-    if (this.isEdited && this.name !== this.source.name) $("example").value = this.keep();
+    if (this.isEdited && this.name !== this.source.name) this.keep();
     refill($("playback"));
     refill($("failing"), outcome.failing.length > 0 && ["Play a failing run: ", outcome.failing.map((run) => el("button", { onclick: () => this.play(run) }, run.label))]);
     this.chosenFile = offer(outcome.files, $("saved"), $("format"));
@@ -427,8 +489,7 @@ export class Workbench {
     if (!answer) return;
     frame("results", answer.page);
     this.present(request, ofRun(answer), link);
-    // A script of a few operations is best seen as it goes.
-    await this.show(link.tab === "playback" || (!answer.hasClients && link.tab !== "results") ? "playback" : "results");
+    await this.show(link.tab === "playback" || (answer.opensPlayback && link.tab !== "results") ? "playback" : "results");
   }
 
   async checkProperties(link = {}) {

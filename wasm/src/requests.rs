@@ -89,8 +89,13 @@ pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
         Some("begin") => Ok(startup_data()),
         Some("decode") => Ok(decode_files(&request)),
         Some("check") => scenario().validate().map(|plan| {
-            json!({ "notices": plan.notices(), "seeds": seed_range(&plan), "drawsFaults": scenario().check_draws_faults() })
+            json!({
+                "notices": plan.notices(), "seeds": seed_range(&plan), "settings": plan.setting_count(),
+                "drawsFaults": scenario().check_draws_faults(),
+            })
         }),
+        Some("duration") => dynamo_sim::parse::duration(request["text"].as_str().unwrap_or_default())
+            .map(|duration| json!({ "ms": duration.as_secs_f64() * 1e3 })),
         Some("write_out") => {
             let text = match request["setting"].as_u64() {
                 Some(setting) => scenario().run_of_setting(setting as usize),
@@ -98,7 +103,11 @@ pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
             };
             text.map(|text| json!({ "text": text }))
         }
-        Some("run") => with_results(&request, scenario, results_to_json),
+        Some("run") => with_results(&request, scenario, results_to_json).map(|mut answer| {
+            // A script of a few operations is best seen as it goes, but one that only inspects has nothing to play.
+            answer["opensPlayback"] = json!(answer["hasClients"] == false && scenario().playback_of_first(1).is_ok());
+            answer
+        }),
         Some("save") => with_results(&request, scenario, |_, results| export_figure(results, &request)),
         Some("properties") => check_properties(&scenario()),
         Some("play") => {
@@ -112,12 +121,18 @@ pub fn handle_request(request: &[u8], progress: fn(f64)) -> String {
     response.unwrap_or_else(|error| json!({ "errors": errors_to_json(&error, &request["name"]) })).to_string()
 }
 
-/// Returns the data that the page needs at startup: the version, the schema and the examples.
+/// Returns the data that the page needs at startup: the version, the schema, and the examples that it can run.
 fn startup_data() -> Json {
     let example = |name| {
         let example = Scenario::example(name).ok()?;
         let source = example.source();
         let text = example.source().text();
+        // The page has no `nines`, which is all that a scenario with failure rates and no duration is for.
+        let fields: Json = serde_json::from_str(text).expect("an example is JSON");
+        if fields.get("failures").is_some() && fields.get("duration").is_none() {
+            return None;
+        }
+        example.clone().max_memory(MEMORY_LIMIT).validate().ok()?;
         let file_names = text.split("\"file\":").skip(1).filter_map(|rest| rest.split('"').nth(1));
         let files = file_names
             .filter_map(|file| Some((file, String::from_iter(source.file(file).ok()?.into_iter().map(char::from)))));

@@ -26,7 +26,7 @@ impl Scenario {
         let to_text = |spec: &Spec| pretty_print::format_pretty(&spec.encode());
         let mut first = None;
         for setting in &selection.campaign.loaded.settings {
-            let spec = setting.spec.single(selection.seed);
+            let spec = selection.campaign.standalone_spec(setting, selection.seed);
             let with_chaos = to_text(&spec);
             let has_failed = self.fails_with_text(&with_chaos)?;
             // Steps cannot express every random fault exactly. If that changes the verdict, the faults stay in `chaos`.
@@ -52,7 +52,7 @@ impl Scenario {
         let campaign = self.build_campaign()?;
         let setting = campaign.loaded.settings.get(index);
         let setting = setting.ok_or_else(|| Error::input(format!("the scenario has no setting {index}")))?;
-        Ok(pretty_print::format_pretty(&setting.spec.single(campaign.seeds.0).encode()))
+        Ok(pretty_print::format_pretty(&campaign.standalone_spec(setting, campaign.seeds.0).encode()))
     }
 
     fn fails_with_text(&self, text: &str) -> Result<bool, Error> {

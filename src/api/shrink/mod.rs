@@ -219,7 +219,8 @@ impl Scenario {
         let selection = self.select(1)?;
         let host = &*self.host;
         let seed = selection.seed;
-        let (target, start) = self.violation_to_shrink(&selection.setting().spec.single(seed), options)?;
+        let (target, start) =
+            self.violation_to_shrink(&selection.campaign.standalone_spec(selection.setting(), seed), options)?;
         let is_stopped = || host.is_stopped();
         let case = Case::new(self.loader(), target, &start).expect("it was found broken");
         let mut case = case.with_stop_check(&is_stopped);

@@ -582,3 +582,17 @@ fn shrink_suggests_chaos_for_passing_seed() {
     let output = folder.assert_exit("shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["violates no property"]);
     assert!(!output.contains("add --chaos"), "{output}");
 }
+
+#[test]
+fn setting_of_a_sweep_shrinks_with_the_expectations_that_apply_to_it() {
+    let folder = crate::common::folder(&[(
+        "a.json",
+        r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }],
+          "sweep": { "axes": { "r": [1, 2] } },
+          "expect": [{ "metric": "get.count", "equals": 0, "where": { "r": 2 } }] }"#,
+    )]);
+    folder.run("shrink a.json --where r=2 --budget 20 -o small.json");
+    folder.run_expecting("run small.json", 1);
+    folder.run("shrink a.json --where r=1 --budget 20 -o none.json");
+    assert!(!folder.join("none.json").exists());
+}

@@ -25,7 +25,7 @@ export class Cluster {
    * and `onChange` is called with each new scenario.
    */
   constructor(root, ask, { hasChoice = true, saved, onChange } = {}) {
-    Object.assign(this, { root, ask, saved, onChange, at: 0, isPlaying: false, undoable: [], queue: Promise.resolve(), waitingCount: 0 });
+    Object.assign(this, { root, ask, saved, onChange, at: 0, isPlaying: false, histories: new Map(), queue: Promise.resolve(), waitingCount: 0 });
     this.goal = new Goal(this, hasChoice);
     this.story = new Story(this);
     this.lanes = new LiveLanes(el("div", { class: "lanes" }), this);
@@ -79,6 +79,12 @@ export class Cluster {
     return CHALLENGES.find(({ name }) => name === this.recording?.scenario.name) ?? FREE_PLAY;
   }
 
+  /** The scenarios that this challenge has had, the current one last. */
+  get history() {
+    if (!this.histories.has(this.challenge)) this.histories.set(this.challenge, []);
+    return this.histories.get(this.challenge);
+  }
+
   /** The scenario as a file, and its digest, once all clicks have taken effect. `rewoundTo` is in milliseconds. */
   async current() {
     await this.queue;
@@ -110,7 +116,7 @@ export class Cluster {
     return this.queue;
   }
 
-  async open({ scenario, from, chosen, isWatched = false, isUndo = false, isFresh = false }) {
+  async open({ scenario, from, chosen, isWatched = false, isShared = false, isUndo = false, isFresh = false }) {
     const challenge = CHALLENGES.find(({ name }) => name === scenario.name);
     const view = VIEWS[challenge.rules.view];
     const answer = await this.ask({ do: view.request, name: scenario.name, text: textOf(scenario) });
@@ -119,10 +125,13 @@ export class Cluster {
     const recording = await view.open(scenario, answer);
     this.showView(challenge);
     if (isFresh) this.panel.resetChoices(challenge);
-    const before = this.recording?.scenario;
-    const isWorthKeeping = before && (this.recording.actions.length > 0 || before.name === scenario.name) && textOf(before) !== textOf(scenario);
-    if (isWorthKeeping && !isUndo) this.undoable.push({ scenario: before, isWatched: this.isWatched });
+    // A solution from a link earns no mark, nor do further steps that leave it solved.
+    const isSolved = challenge.conditions.every(([, isMet]) => isMet(recording));
+    const wasForeign = this.history.at(-1)?.isShared;
     Object.assign(this, { recording, chosen, isWatched, at: from === undefined ? recording.rest : recording.ticks(from), isJudged: false });
+    const last = this.history.at(-1);
+    const isRepeat = last !== undefined && textOf(last.scenario) === textOf(scenario);
+    if (!isUndo && !isRepeat) this.history.push({ scenario, isWatched, isShared: isSolved && (isShared || (isFresh ? !last : wasForeign)) });
     // A watched solution must not replace the user's own attempt.
     if (!isWatched) this.saved?.save(scenario);
     this.onChange?.(scenario);
@@ -172,7 +181,7 @@ export class Cluster {
   }
 
   undo() {
-    return this.rerun(() => this.undoable.length > 0 && { ...this.undoable.pop(), isUndo: true });
+    return this.rerun(() => this.history.length > 1 && this.history.pop() && { ...this.history.at(-1), isUndo: true });
   }
 
   /** Deletes the steps. The user's settings stay, but not those of a watched solution. */
@@ -192,8 +201,8 @@ export class Cluster {
     return this.rerun(() => ({ scenario: this.saved?.scenarioOf(challenge) ?? challenge.rules.scenarioOf(challenge, challenge.settings, []), isFresh: true }));
   }
 
-  async load(scenario, rewoundTo) {
-    await this.rerun(() => ({ scenario }));
+  async load(scenario, { rewoundTo, isShared } = {}) {
+    await this.rerun(() => ({ scenario, isShared }));
     if (Number.isFinite(rewoundTo) && this.recording) this.rewind(this.recording.ticks(rewoundTo));
   }
 
@@ -275,8 +284,9 @@ export class Cluster {
     const { recording, challenge, at } = this;
     this.isJudged ||= at >= recording.rest;
     // Nothing happens between two instants, so the findings change only at those.
-    const until = isFreePlay(challenge) && at < recording.rest ? recording.instants.find((time) => time >= at) - 1e-6 : Infinity;
-    this.goal.show(challenge, this.isJudged ? recording : undefined, this.isWatched, until);
+    const shown = recording.shownAt?.(at) ?? at;
+    const until = isFreePlay(challenge) && at < recording.rest ? (recording.instants.findLast((time) => time <= shown) ?? 0) + 1e-6 : Infinity;
+    this.goal.show(challenge, this.isJudged ? recording : undefined, { isWatched: this.isWatched, isShared: this.history.at(-1).isShared, until });
   }
 
   drawControls() {
@@ -284,7 +294,7 @@ export class Cluster {
     const past = recording.actionsBefore(this.nextTime);
     const laterCount = recording.actions.length - past.length;
     this.panel.show(challenge, this.rules.settingsOf(recording.scenario), past);
-    this.undoButton.disabled = this.undoable.length === 0;
+    this.undoButton.disabled = this.history.length < 2;
     this.playButton.textContent = isPlaying ? "❚❚ Stop time" : this.at < recording.rest ? "▶ Play" : "▶ Replay";
     this.slider.setAttribute("aria-valuetext", seconds(recording.ms(this.at)));
     const rewound = laterCount > 0 && `Rewound. An action now replaces the ${laterCount === 1 ? "later step" : `${laterCount} later steps`}.`;

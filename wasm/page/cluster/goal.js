@@ -38,10 +38,10 @@ export class Goal {
   }
 
   /**
-   * There is no `recording` until a run has been played to its end. A solution that is watched earns no mark. The findings
+   * There is no `recording` until a run has been played to its end. A solution that is watched or shared earns no mark. The findings
    * of free play are those up to the time `until`.
    */
-  show(challenge, recording, isWatched, until = Infinity) {
+  show(challenge, recording, { isWatched, isShared, until = Infinity } = {}) {
     if (challenge === this.challenge && recording === this.recording && until === this.until) return;
     const isNew = challenge !== this.challenge;
     if (isNew) this.isHinting = false;
@@ -49,7 +49,7 @@ export class Goal {
     Object.assign(this, { challenge, recording, isWatched, until, met, isSolved: !isFreePlay(challenge) && met.every(Boolean) });
     if (this.isSolved) {
       this.isHinting = false;
-      if (!isWatched) remember(this.solved.add(challenge.name));
+      if (!isWatched && !isShared) remember(this.solved.add(challenge.name));
     }
     this.draw();
     if (isNew) this.choices.get(challenge).scrollIntoView({ block: "nearest", inline: "nearest" });

@@ -38,7 +38,8 @@ export class Story {
     return el("li", { class: isFuture ? "future" : null },
       button("time", seconds(action.at), "Rewind to before this step", () => this.cluster.rewind(this.recording.ticks(action.at))),
       el("b", {}, text),
-      button("delete", "✕", "Delete this step", () => this.cluster.remove(action)),
+      // The second click of a double click lands on the step that has moved up.
+      button("delete", "✕", "Delete this step", (event) => event.detail < 2 && this.cluster.remove(action)),
       notes.map((note) => el("p", { class: note.isBad ? "bad" : note.action ? "answer" : null }, note.text)));
   }
 }

@@ -1,6 +1,8 @@
 //! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
 use crate::advice::answer::AnswerExt;
+use crate::verdicts::expect::for_single_run;
+use dynamo_sim_scenario::Setting;
 pub(crate) mod backfill;
 mod evaluation;
 mod idle_axes;
@@ -190,6 +192,13 @@ impl Campaign {
     pub fn with_all_properties(mut self) -> Campaign {
         Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self
+    }
+
+    /// Returns the scenario of one run, with the expectations that apply to its setting alone.
+    pub fn standalone_spec(&self, setting: &Setting, seed: u64) -> Spec {
+        let expectations = self.loaded.base.expect.iter().zip(&self.expectations);
+        let expect = expectations.filter_map(|(declared, resolved)| for_single_run(declared, resolved, setting.number));
+        Spec { expect: expect.collect(), ..setting.spec.single(seed) }
     }
 
     /// Declares the user's own metrics, and gives each a column.

@@ -1,5 +1,6 @@
 //! Resolves a scenario's expectations for evaluation, replacing axis names with setting numbers.
 
+use dynamo_sim_scenario::spec::OneOrMany;
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::check::{
@@ -52,6 +53,27 @@ fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectati
         over: expectation.over,
         claim: expectation.claim.clone(),
     })
+}
+
+/// Rewrites an expectation of a sweep so that it applies to a single run, with the bounds that it has in
+/// `setting`. Returns `None` if the expectation compares settings, or does not apply to this one.
+pub fn for_single_run(
+    declared: &spec::Expectation,
+    expectation: &Expectation,
+    setting: u32,
+) -> Option<spec::Expectation> {
+    if declared.versus.as_ref().is_some_and(|versus| versus.where_.is_some()) {
+        return None;
+    }
+    let mut isolated = spec::Expectation { where_: None, along: None, over: None, claim: None, ..declared.clone() };
+    let index = expectation.settings.iter().position(|other| *other == setting)?;
+    for bound in isolated.bounds_mut() {
+        if let Some(OneOrMany::Many(values)) = bound {
+            let value = values.get(*expectation.points.get(index)? as usize)?.clone()?;
+            *bound = Some(OneOrMany::One(Some(value)));
+        }
+    }
+    Some(isolated)
 }
 
 /// Resolves the properties to assert in each setting. `all` asserts those that the configuration guarantees. A named

@@ -1,5 +1,6 @@
 //! Builds the outcome table from a run, a sweep, or the stored runs of an earlier format.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
@@ -47,7 +48,12 @@ pub(crate) fn filter_for_storage(mut table: Vec<Outcome>) -> Vec<Outcome> {
 }
 
 pub(crate) fn build_run_table(config: &RunConfig, measured: &RunMetrics) -> Vec<Outcome> {
-    let open_scope = |narrow: &QueryFilter| scope(config, narrow).filter(|scope| measured.was_open(scope.window));
+    // Each row asks for many metrics of one scope, and finding a client group takes a scan of all groups.
+    let scopes = RefCell::new(BTreeMap::new());
+    let open_scope = |narrow: &QueryFilter| {
+        let find = || scope(config, narrow).filter(|scope| measured.was_open(scope.window));
+        scopes.borrow_mut().entry(narrow.clone()).or_insert_with(find).clone()
+    };
     let mut sums = OutcomeAccumulator::new(&SINGLE_RUN_CLASSES, false);
     sums.add_run(&RunData {
         clients: stored_client_subsets(config).into_iter().map(|(name, _)| name).collect(),

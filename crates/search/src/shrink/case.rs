@@ -5,7 +5,7 @@ use std::sync::Arc;
 use dynamo_sim_campaign::runs::{EVENTS_PER_POLL, RunResult, RunSummaries, simulate_while};
 use dynamo_sim_campaign::verdicts::{bound_rule, expect};
 use dynamo_sim_core::check::{
-    Expectation, ExpectationResult, Guarantee, Property, PropertyGroup, PropertyResult, Verdict as Judged, evaluate,
+    ExpectationResult, Guarantee, Property, PropertyGroup, PropertyResult, Verdict as Judged, evaluate,
 };
 use dynamo_sim_core::cluster::{Action, Observer, RunConfig, RunOutcome, Simulation, StepResult, StepTrigger};
 use dynamo_sim_core::kernel::{Dist, SessionId, SimTime, Span};
@@ -13,7 +13,7 @@ use dynamo_sim_core::workload::Arrival;
 use dynamo_sim_scenario::analysis::Timeline;
 use dynamo_sim_scenario::build::{BuiltRun, run_config};
 use dynamo_sim_scenario::source::{Edited, Source};
-use dynamo_sim_scenario::spec::{Cluster, OneOrMany, Spec};
+use dynamo_sim_scenario::spec::{Cluster, Spec};
 use dynamo_sim_scenario::{Loaded, NameTable, load, spec};
 
 use super::record::Recorder;
@@ -112,27 +112,6 @@ fn run_candidate(
     let mut judgements = evaluate(&expectations, &summaries);
     bound_rule::apply(&candidate.loaded, &expectations, &summaries, &mut judgements);
     Some(CandidateResult { candidate, outcome: result, judgements })
-}
-
-/// Rewrites a metric expectation of a sweep so that it applies to a single run, with the bounds that it has in
-/// `setting`. Returns `None` if the expectation compares settings.
-pub(super) fn isolate_metric_expectation(
-    declared: &spec::Expectation,
-    expectation: &Expectation,
-    setting: u32,
-) -> Option<spec::Expectation> {
-    if declared.versus.as_ref().is_some_and(|versus| versus.where_.is_some()) {
-        return None;
-    }
-    let mut isolated = spec::Expectation { where_: None, along: None, over: None, claim: None, ..declared.clone() };
-    let index = expectation.settings.iter().position(|other| *other == setting)?;
-    for bound in isolated.bounds_mut() {
-        if let Some(OneOrMany::Many(values)) = bound {
-            let value = values.get(*expectation.points.get(index)? as usize)?.clone()?;
-            *bound = Some(OneOrMany::One(Some(value)));
-        }
-    }
-    Some(isolated)
 }
 
 /// The failure to preserve, and the conditions that must not change while shrinking. For example, violating a property

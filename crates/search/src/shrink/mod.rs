@@ -367,8 +367,11 @@ pub fn find_violation(
                     .find_map(try_property)
             }
             Subject::Metric { .. } => {
-                let isolated =
-                    case::isolate_metric_expectation(&single.expect[index], &expectations[index], judgement.setting);
+                let isolated = dynamo_sim_campaign::verdicts::expect::for_single_run(
+                    &single.expect[index],
+                    &expectations[index],
+                    judgement.setting,
+                );
                 isolated.and_then(|isolated| try_target(Target::Metric, vec![isolated]))
             }
         };

@@ -2,7 +2,7 @@
 //! notable operations as highlights.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_core::check::Loss;
 use dynamo_sim_core::kernel::{Map, OpId, SimTime, Span};
@@ -130,6 +130,18 @@ impl Recording {
             }
         }
         until
+    }
+
+    /// Marks the lost writes that the final state does not show, as of their last copy.
+    pub(super) fn mark_hidden_losses(&mut self, writes: &[OpId]) {
+        let writes = BTreeSet::from_iter(writes);
+        let held_until = self.held_until();
+        for operation in self.operations.iter().filter(|operation| writes.contains(&operation.id)) {
+            for &index in &operation.created_versions {
+                let created = &mut self.versions[index as usize];
+                created.hidden_loss_at = created.acked_at.map(|_| held_until[index as usize]);
+            }
+        }
     }
 
     /// Marks the writes that the checker found lost, as of their last copy or the incident that completed the loss.

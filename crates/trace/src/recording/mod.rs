@@ -311,6 +311,8 @@ pub struct CreatedVersion {
     pub acked_at: Option<SimTime>,
     /// For a lost write, when the last copy or hint of this version and of all its descendants disappeared.
     pub lost_at: Option<SimTime>,
+    /// The same, for a write whose loss a later write has covered up.
+    pub hidden_loss_at: Option<SimTime>,
 }
 
 /// The versions of a key that a node stores from a given time on.

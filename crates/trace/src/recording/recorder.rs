@@ -102,7 +102,9 @@ impl<'a> Recorder<'a> {
             span.has_ended = span.to != SimTime::MAX;
             span.to = span.to.min(end);
         }
-        self.recording.collect_highlights(&self.stale_reads, checker.finish().0.lost_writes());
+        let (violations, _) = checker.finish();
+        self.recording.mark_hidden_losses(violations.hidden_losses());
+        self.recording.collect_highlights(&self.stale_reads, violations.lost_writes());
         self.recording
     }
 
@@ -184,6 +186,7 @@ impl<'a> Recorder<'a> {
             parents,
             acked_at: None,
             lost_at: None,
+            hidden_loss_at: None,
         });
     }
 
@@ -609,8 +612,16 @@ impl Observer for Recorder<'_> {
             Observation::FirstValue { key, version } => {
                 let version = version.clone();
                 let parents = SmallVec::new();
-                let initial =
-                    CreatedVersion { at: now, key, version, operation: None, parents, acked_at: None, lost_at: None };
+                let initial = CreatedVersion {
+                    at: now,
+                    key,
+                    version,
+                    operation: None,
+                    parents,
+                    acked_at: None,
+                    lost_at: None,
+                    hidden_loss_at: None,
+                };
                 self.recording.add_version(initial);
             }
             Observation::Started { op, kind, group, session, key, intended_at, part, .. } => {

@@ -1,5 +1,6 @@
 //! Chooses the moment at which a playback page opens: the violation or the most relevant anomaly.
 
+use dynamo_sim_core::check::Property;
 use dynamo_sim_core::kernel::SimTime;
 use dynamo_sim_trace::Violation;
 use dynamo_sim_trace::recording::{Highlight, HighlightKind, Recording, SpanKind};
@@ -13,19 +14,17 @@ pub(super) fn anomaly_count(recording: &Recording) -> usize {
     ANOMALIES.iter().filter(|kind| recording.highlights.iter().any(|find| find.kind == **kind)).count()
 }
 
-/// Returns the index of the anomaly that illustrates a violation: the most severe one on one of its keys, preferring
-/// those at the time of the violation.
+/// Returns the index of the most severe anomaly at the time of a violation, on one of its keys. A write is found to be
+/// lost only at the end of the run, so that violation is shown by the moment of the loss.
 pub(super) fn anomaly_for_violation(recording: &Recording, violation: &Violation) -> Option<usize> {
-    let first = |predicate: &dyn Fn(&Highlight) -> bool| {
-        let position_of = |kind| {
-            recording
-                .highlights
-                .iter()
-                .position(|find| find.kind == kind && violation.keys.contains(&find.key) && predicate(find))
-        };
-        ANOMALIES.into_iter().find_map(position_of)
+    let is_loss = violation.subject == Property::NoLostAcknowledgedWrites.name() && violation.at == recording.end;
+    let is_shown_by = |find: &Highlight| {
+        violation.keys.contains(&find.key)
+            && if is_loss { find.kind == HighlightKind::LostWrite } else { find.at == violation.at }
     };
-    first(&|find| find.at == violation.at).or_else(|| first(&|_| true))
+    ANOMALIES
+        .into_iter()
+        .find_map(|kind| recording.highlights.iter().position(|find| find.kind == kind && is_shown_by(find)))
 }
 
 /// Returns the index in `Recording::highlights` at which to open if nothing is violated.

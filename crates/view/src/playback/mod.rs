@@ -96,6 +96,7 @@ pub(crate) fn encode_run(
         "stretch": opening.time_range.map(|(from, to)| [encoder.ticks(from), encoder.ticks(to.min(recording.end))]),
         "key": key,
         "find": find,
+        "at": violated.filter(|_| opening.key.is_none()).map(|violation| encoder.ticks(violation.at)),
     });
     Ok(data)
 }

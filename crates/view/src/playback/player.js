@@ -50,10 +50,11 @@ class Player {
   /** Opens at the stretch and the key that were asked for, or else at what the run is about. */
   begin() {
     const { operations, opens } = this.run;
-    if (opens.stretch || opens.key !== null) {
+    if (opens.stretch || opens.key !== null || opens.at !== null) {
       this.choose(opens.key ?? operations.key[0] ?? 0);
       if (opens.stretch) this.look(...opens.stretch.map((time) => this.scale.place(time)));
-      this.go(opens.stretch ? opens.stretch[0] : this.story.times[0] ?? 0);
+      else if (opens.at !== null && this.run.count > SPARSE) this.look(...[-12, 4].map((flights) => this.scale.place(opens.at) + flights * this.space.usualFlight));
+      this.go(opens.stretch ? opens.stretch[0] : opens.at ?? this.story.times[0] ?? 0);
       return;
     }
     if (opens.find !== null) this.show(opens.find);

@@ -76,8 +76,7 @@ pub fn record_run(
         vec![&mut recorder, &mut checker],
     );
     let recording = recorder.finish(run.end.ended_at, checker);
-    let violation =
-        collect_violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
+    let violation = collect_violations(&recording, config, &run).into_iter().min_by_key(|violation| violation.at);
     Ok(RecordedRun {
         data: encode_run(config, &recording, violation.as_ref(), opening)?,
         digest: run.end.digest,

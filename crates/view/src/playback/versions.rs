@@ -45,6 +45,11 @@ impl<'a> RunEncoder<'a> {
             ("lost", Plain),
         ];
         let mut json = encode_table(columns, rows);
+        if self.created_versions().any(|created| created.hidden_loss_at.is_some()) {
+            let rows =
+                self.created_versions().map(|created| [self.duration_plus_one(created.at, created.hidden_loss_at)]);
+            json["hidden"] = encode_table([("hidden", Plain)], rows)["hidden"].take();
+        }
         let pairs = |entries: &[Entry]| {
             entries.iter().flat_map(|entry| [self.actors[&entry.actor], i64::from(entry.counter)]).collect::<Vec<_>>()
         };

@@ -124,7 +124,7 @@ export class Notes {
     }
     const read = run.read(operation);
     const what = read.length > 1 ? `${read.length} siblings, ${this.values(read)}` : this.values(read) || "no cart";
-    const note = { text: `${who} read ${what}; ${this.quorum(operation)} responded in ${this.took(operation)}.${this.delay(operation)}` };
+    const note = { text: `${who} read ${what}; ${this.quorum(operation)} responded in ${this.took(operation)}.${this.delay(operation)}${read.length > 1 ? ` Their clocks are ${AND.format(read.map((version) => words.clock(version)))}.` : ""}` };
     const returns = this.returns.filter((one) => one.operation === operation).map(({ item, removal }) => (
       `The ${item} came back in this read: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
     const stale = run.operations.missed[operation] ? [{ text: this.staleness(operation), isBad: true }, { text: this.overlapRule() }] : [];
@@ -210,7 +210,9 @@ export class Notes {
   }
 
   onLosses() {
-    const { at: madeAt, lost, acked } = this.run.versions;
+    const { at: madeAt, hidden, acked } = this.run.versions;
+    // A loss that a later write has covered up still happened.
+    const lost = this.run.versions.lost.map((time, version) => time || (hidden?.[version] ?? 0));
     const writes = [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
       // A write can be lost before its client hears that it succeeded.
       const at = madeAt[version] + Math.max(lost[version], acked[version]) - 1;

@@ -60,8 +60,10 @@ export class Picture {
       CLIENTS.map((client) => line(placeOf(client), placeOf(this.panel.via[client]), { class: "contact" })));
     const holdings = NODES.map((node) => {
       const lane = LANES.indexOf(node);
-      const chip = (version, owner) => ({ version, isHint: Boolean(owner), text: `${owner ? `for ${owner}: ` : ""}${words.value(version)}` });
       const stored = copies.find((copy) => copy.lane === lane)?.versions ?? [];
+      // The clocks show why siblings are siblings. "{A: 1, C: 2}" would be too wide, and becomes "A1 C2".
+      const clock = (version) => (stored.length > 1 ? ` ${words.clock(version).replaceAll(/[{},]|: /g, "")}` : "");
+      const chip = (version, owner) => ({ version, isHint: Boolean(owner), text: owner ? `for ${owner}: ${words.value(version)}` : words.value(version) + clock(version) });
       return [...stored.map((version) => chip(version)), ...hints.filter(({ holder }) => holder === lane).map(({ version, owner }) => chip(version, LANES[owner]))];
     });
     refill(this.members,

@@ -2,7 +2,7 @@
 /* global el, svg */
 import { StillPicture, hue, polar } from "../drawing.js";
 import { cutAfter } from "../scenario.js";
-import { NODES, isDownAfter, isNews, knowledge } from "./scenario.js";
+import { NODES, beliefs, isDownAfter, isNews, knowledge } from "./scenario.js";
 
 const [RADIUS, DISC, SECTOR] = [132, 23, 360 / NODES.length];
 const placeOf = (node) => polar(SECTOR * (node + 0.5), RADIUS);
@@ -21,24 +21,28 @@ export class Picture extends StillPicture {
   parts(at, past) {
     const { recording } = this;
     const [nodes, news, cut] = [knowledge(recording, at), past.filter(isNews), cutAfter(past)];
-    const [knownOf, colours] = [({ knows }) => String(knows.map((one) => one.at)), [String(news.map((one) => one.at))]];
-    for (const known of nodes.map(knownOf)) if (known && !colours.includes(known)) colours.push(known);
+    const judged = beliefs(nodes, past);
+    const errorsOf = (node) => judged.filter(({ wrong }) => wrong.includes(node)).map(({ subject }) => subject);
+    const viewOf = (node) => String([node.knows.map((one) => one.at), errorsOf(node)]);
+    const hasView = (node) => node.isMember && !isDownAfter(past, node.name) && news.length + judged.length > 0;
     // Those that know everything are green.
-    const colourOf = (node) => node.knows.length > 0 && hue(2 + colours.indexOf(knownOf(node)));
+    const colours = [...new Set([String([news.map((one) => one.at), []]), ...nodes.filter(hasView).map(viewOf)])];
+    const colourOf = (node) => hasView(node) && hue(2 + colours.indexOf(viewOf(node)));
     const disc = (node, index) => svg("g", { class: `member${node.isMember ? "" : " outside"}${isDownAfter(past, node.name) ? " down" : ""}`, style: colourOf(node), transform: `translate(${placeOf(index)})` },
       svg("circle", { r: DISC }), svg("text", { class: "name", y: 6 }, node.name));
-    const running = nodes.filter(({ name }) => !isDownAfter(past, name));
-    const judged = NODES.filter((name) => past.some(({ kind, node }) => kind === "crash" && node === name) || running.some(({ suspects }) => suspects.includes(name)));
-    const verdict = (node, subject) => {
-      if (node.name === subject || !running.includes(node)) return el("td", {});
-      return node.suspects.includes(subject) ? el("td", { class: "suspected" }, `${subject} is down`) : el("td", {}, `${subject} is up`);
+    const verdict = (node, { subject }) => {
+      if (node.name === subject || isDownAfter(past, node.name)) return el("td", {});
+      return node.suspects.includes(subject) ? el("td", { class: "suspected" }, "✕") : el("td", { class: "unknown" }, "–");
     };
+    const heading = (text, { length }) => length > 0 && el("th", { scope: "col", colspan: length }, text);
     const row = (node) => el("tr", { style: colourOf(node) }, el("th", { scope: "row" }, node.name),
       news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))), judged.map((subject) => verdict(node, subject)));
     return [
       svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their gossip exchanges" }, cut && walls(cut), past.length > 0 && this.calls(past, at), nodes.map(disc)),
       news.length + judged.length === 0 ? el("p", {}, "A to E are members and all know each other. F, G and H can join.") : el("table", {},
-        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`)), judged.length > 0 && el("th", { scope: "col", colspan: judged.length }, "believes")), nodes.filter(({ isMember }) => isMember).map(row)),
+        el("tr", {}, el("td", { rowspan: 2 }), heading("knows of join", news), heading("thinks down", judged)),
+        el("tr", {}, [...news.map(({ node }) => node), ...judged.map(({ subject }) => subject)].map((name) => el("th", { scope: "col" }, name))),
+        nodes.filter(({ isMember }) => isMember).map(row)),
     ];
   }
 

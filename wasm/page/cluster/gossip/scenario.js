@@ -84,6 +84,20 @@ export function knowledge(recording, time) {
   });
 }
 
+/**
+ * The nodes that have crashed or are suspected at a time, each with the running members that are `right` and `wrong` about it. `nodes`
+ * is their knowledge, and `past` has the actions so far.
+ */
+export function beliefs(nodes, past) {
+  const running = nodes.filter(({ name, isMember }) => isMember && !isDownAfter(past, name));
+  const isJudged = (name) => past.some(({ kind, node }) => kind === "crash" && node === name) || running.some(({ suspects }) => suspects.includes(name));
+  return NODES.filter(isJudged).map((subject) => {
+    const isDown = isDownAfter(past, subject);
+    const { true: right = [], false: wrong = [] } = Object.groupBy(running.filter(({ name }) => name !== subject), ({ suspects }) => suspects.includes(subject) === isDown);
+    return { subject, isDown, right, wrong };
+  });
+}
+
 export const membersAfter = (recording, action) => knowledge(recording, recording.endOf(action)).filter(({ isMember }) => isMember);
 export const allAgreeAfter = (recording, action) => membersAfter(recording, action).every(({ knowsAll }) => knowsAll);
 

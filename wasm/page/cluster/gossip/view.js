@@ -5,7 +5,7 @@ import { MechanismRecording, REQUEST } from "../mechanisms.js";
 import { cutAfter } from "../scenario.js";
 import { AND, counted } from "../words.js";
 import { Picture } from "./picture.js";
-import { FIRST_MEMBERS, MODES, NODES, RULES, SPARES, allAgreeAfter, isDownAfter, isNews, knowledge, membersAfter, roundOf } from "./scenario.js";
+import { FIRST_MEMBERS, MODES, NODES, RULES, SPARES, allAgreeAfter, beliefs, isDownAfter, isNews, knowledge, membersAfter, roundOf } from "./scenario.js";
 
 class Panel extends Controls {
   constructor(cluster) {
@@ -32,15 +32,37 @@ function described({ at, kind, node, via, side }) {
 
 const names = (nodes) => AND.format(nodes.map(({ name }) => name));
 
-/** How far the news has spread after an action. */
-function spread(recording, action) {
-  const past = recording.actionsBefore(action.at + 1);
+/** How far the joins have spread at a time. */
+function spread(recording, time) {
+  const past = recording.actionsBefore(time);
   const last = past.findLast(isNews);
   if (!last) return "There are no membership changes yet.";
-  const agreed = past.find((other) => other.at >= last.at && allAgreeAfter(recording, other));
-  const unaware = past.filter(isNews).map(({ node }) => node).filter((node) => membersAfter(recording, action).every(({ name }) => name !== node));
-  if (agreed) return `All members agree. That took ${counted(roundOf(agreed.at) - roundOf(last.at), "round")} from the last change.${unaware.length > 0 ? ` No member has contacted newly joined ${AND.format(unaware)} yet.` : ""}`;
-  return `The changes have not yet reached ${AND.format([...membersAfter(recording, action).filter(({ knowsAll }) => !knowsAll).map(({ name }) => name), ...unaware])}.`;
+  const members = knowledge(recording, time).filter(({ isMember }) => isMember);
+  const behind = members.filter(({ knowsAll }) => !knowsAll).map(({ name }) => (isDownAfter(past, name) ? `crashed ${name}` : name));
+  const unaware = past.filter(isNews).map(({ node }) => node).filter((node) => members.every(({ name }) => name !== node));
+  if (behind.length > 0) return `The changes have not yet reached ${AND.format([...behind, ...unaware])}.`;
+  const agreed = past.find((other) => other.at >= last.at && allAgreeAfter(recording, other)) ?? past.at(-1);
+  return `All members know of every join. That took ${counted(roundOf(agreed.at) - roundOf(last.at), "round")} from the last one.${unaware.length > 0 ? ` No member has contacted newly joined ${AND.format(unaware)} yet.` : ""}`;
+}
+
+/** What the running members believe of the nodes that are down or suspected. */
+function judgements(recording, time) {
+  const all = beliefs(knowledge(recording, time), recording.actionsBefore(time));
+  const subjects = (isDown, isAgreed) => all.filter((one) => one.isDown === isDown && (one.wrong.length === 0) === isAgreed).map(({ subject }) => subject);
+  const [known, unnoticed, wronged] = [subjects(true, true), subjects(true, false), subjects(false, false)];
+  const are = (nodes) => `${AND.format(nodes)} ${nodes.length === 1 ? "is" : "are"}`;
+  return [
+    known.length > 0 && `All running members know that ${are(known)} down.`,
+    unnoticed.length > 0 && `Not all know that ${are(unnoticed)} down.`,
+    wronged.length > 0 && `Some wrongly think that ${are(wronged)} down.`,
+  ].filter(Boolean);
+}
+
+function findings(recording, until) {
+  const time = Math.min(until, recording.rest - 0.5);
+  const judged = judgements(recording, time);
+  const hasNews = recording.actionsBefore(time).some(isNews);
+  return [...(hasNews || judged.length === 0 ? [spread(recording, time)] : []), ...judged].join(" ");
 }
 
 /** The verdicts that have changed since the action before. Heartbeats are gossiped between the rounds. */
@@ -66,16 +88,20 @@ function textsOn(recording, action) {
   if (action.kind !== "round") return [];
   const learnt = recording.actions.filter((news) => isNews(news) && learners(news).length > 0).map((news) => `${names(learners(news))} learnt that ${news.node} joins.`);
   const isStuck = learnt.length === 0 && !allAgreeAfter(recording, action);
-  const reason = cutAfter(recording.actionsBefore(action.at)) ? "peers are chosen at random, and no call crosses the split" : "peers are chosen at random, and no call carried new information";
-  const hasNews = recording.actionsBefore(action.at).some(isNews);
-  return [...learnt, ...(isStuck ? [`Nobody learnt of a join: ${reason}.`] : []), ...(hasNews ? [spread(recording, action)] : [])];
+  const past = recording.actionsBefore(action.at);
+  const isLeftToCrashed = membersAfter(recording, action).every(({ name, knowsAll }) => knowsAll || isDownAfter(past, name));
+  const reason = isLeftToCrashed ? "a crashed node learns nothing until it restarts"
+    : `peers are chosen at random, and no call ${cutAfter(past) ? "crosses the split" : "carried new information"}`;
+  const time = recording.endOf(action);
+  const newlyJudged = judgements(recording, time).filter((text) => text.startsWith("All") && !judgements(recording, past.at(-1)?.at ?? 0).includes(text));
+  return [...learnt, ...(isStuck ? [`Nobody learnt of a join: ${reason}.`] : []), ...(past.some(isNews) ? [spread(recording, time)] : []), ...newlyJudged];
 }
 
 export const VIEW = {
   title: "Gossip", request: REQUEST, Panel, Picture, described,
-  open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["gossip", "view"], pace: 12 }),
+  open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["gossip", "view", "suspects"], pace: 12 }),
   notes: (recording) => recording.actions.flatMap((action) => [...verdicts(recording, action), ...textsOn(recording, action)].map((text) => ({ action, at: recording.endOf(action), text }))),
-  findings: (recording, at) => (recording ? spread(recording, recording.actionsBefore(at).at(-1) ?? { at: 0 }) : "…"),
+  findings: (recording, at) => (recording ? findings(recording, at) : "…"),
   firstSteps: ["Tell A that F joins.", "Step through the rounds.", "Crash a node, and see who notices first."],
-  explanations: ["In each round, every node calls one random member that it knows of. An arrow is a call, and a bold arrow carried new information.", "Nodes with the same view have the same colour."],
+  explanations: ["In each round, every node calls one random member that it knows of. An arrow is a call, and a bold arrow carried new information.", "Nodes that know and believe the same have the same colour, which is green if they are right about everything."],
 };

@@ -44,6 +44,46 @@ export default {
     await Promise.all([other.close(), close()]);
   },
 
+  async "a loss that a later write covers keeps its note, and the counter follows the notes"() {
+    const { page, click, text, picture, close } = await open();
+    await click("Bob A", "Bob Add", "Alice Put", "Bob Put");
+    await picture("two-losses");
+    for (const [step, count] of [[undefined, 2], ["Bob puts", 1], ["Alice puts", 0], ["Bob adds", 0]]) {
+      if (step) await page.getByRole("button", { name: `Rewind to before this step: ${step}` }).click();
+      await page.locator(".verdict", { hasText: `${count} lost write` }).waitFor();
+      assert.equal((await text(".steps")).split("Lost:").length - 1, count);
+    }
+    await close();
+  },
+
+  async "each view has its own undo, and a double click deletes one step"() {
+    const { page, idle, click, close } = await open();
+    const steps = () => page.locator(".steps .delete").count();
+    await click("Alice Add", "Ring", "Node Join", "Cart", "Undo");
+    assert.deepEqual([await page.getAttribute("#cluster", "data-view"), await steps()], ["cart", 0]);
+    assert.ok(await page.getByRole("button", { name: "Undo" }).isDisabled());
+    await click("Ring");
+    assert.equal(await steps(), 1);
+    await click("Cart", "Alice Get", "Bob Get");
+    await page.locator(".steps .delete").first().dblclick({ delay: 150 });
+    await idle();
+    assert.equal(await steps(), 1);
+    await close();
+  },
+
+  async "siblings show their clocks, and a shared solution earns no mark"() {
+    const opened = await open("#challenge=siblings");
+    await opened.click("Watch a solution");
+    await opened.page.locator(".aim", { hasText: "✓" }).waitFor();
+    const other = await open(await sharedLink(opened));
+    await other.page.locator(".aim", { hasText: "✓" }).waitFor();
+    assert.match(await other.text(".steps"), /Their clocks are \{.*\} and \{.*\}/);
+    await other.picture("siblings");
+    await other.click("Alice Get");
+    assert.equal(await other.page.locator(".mark.done").count(), 0);
+    await Promise.all([other.close(), opened.close()]);
+  },
+
   async "R and W outlast a smaller N and Start over, and a watched solution earns no mark"() {
     const { page, idle, click, text, close } = await open();
     const chosen = () => Promise.all(["N", "R", "W"].map((name) => page.locator(`[aria-label="${name}"] :checked`).inputValue()));

@@ -65,6 +65,44 @@ export default {
     await close();
   },
 
+  async "in random clicks, the sentence on gossip, the table and the colours agree"() {
+    const { page, idle, click, text, picture, close } = await open("#challenge=gossip");
+    const below = seeded(Number(process.env.SEED ?? 1));
+    const check = async () => {
+      const sentence = await text(".verdict");
+      const { columns, rows, down } = await page.evaluate(() => ({
+        columns: Array.from(document.querySelectorAll(".still tr:nth-child(2) th"), ({ textContent }) => textContent),
+        rows: Array.from(document.querySelectorAll(".still tr:has([scope=row])"), (row) => ({ cells: Array.from(row.cells, ({ textContent }) => textContent), colour: row.style.cssText })),
+        down: Array.from(document.querySelectorAll(".member.down .name"), ({ textContent }) => textContent),
+      }));
+      const joinCount = await page.locator(".steps > li:not(.future) > b", { hasText: "joins" }).count();
+      const joins = rows.flatMap(({ cells }) => cells.slice(1, 1 + joinCount));
+      if (joinCount > 0) assert.equal(sentence.includes("All members know of every join"), joins.every((cell) => cell === "✓"), sentence);
+      const isWrong = ({ cells }) => columns.some((subject, at) => at >= joinCount && cells[at + 1] === (down.includes(subject) ? "–" : "✕"));
+      assert.equal(/Not all know|wrongly think/.test(sentence), rows.some(isWrong), sentence);
+      for (const row of rows.filter(({ cells }) => !down.includes(cells[0]))) {
+        assert.equal(row.colour.includes("area-2"), !isWrong(row) && !row.cells.slice(1, 1 + joinCount).includes("–"), sentence);
+      }
+    };
+    for (const step of ["Tell F joins", "Next round", "Next round", "Tell Crash", ...Array(6).fill("Next round")]) await click(step).then(check);
+    await picture("gossip-beliefs");
+    for (let count = 0; count < RANDOM_CLICKS / 5; count += 1) {
+      const targets = page.locator(below(2) ? ".round" : ".actions :is(button, input):enabled");
+      await targets.nth(below(await targets.count())).click();
+      await idle();
+      await check();
+    }
+
+    await click("Start over", "Tell F joins", "Tell G joins", "Tell H joins", ...Array(4).fill("Next round"), "Network Split", ...Array(9).fill("Next round"));
+    for (const [width, height] of [[1280, 720], [375, 667]]) {
+      await page.setViewportSize({ width, height });
+      await picture(`gossip-split-${width}`);
+      const [place, circle, table] = await Promise.all([".picture", ".circle", ".still table"].map((part) => page.locator(part).boundingBox()));
+      assert.ok(circle.width > 120 && table.x + table.width <= place.x + place.width + 1 && table.height <= place.height, JSON.stringify([circle, table]));
+    }
+    await close();
+  },
+
   async "a typed key lies at its MD5, and stays text"() {
     const { page, idle, text, close } = await open("#challenge=ring");
     // The MD5 of "abc" begins with 0x9001, which is 202.5° (RFC 1321).

@@ -466,6 +466,7 @@ impl Checker<'_> {
                     let cause =
                         if let EarlyLoss::Missing(cause) = early_loss { cause } else { LossCause::LastWriteWins };
                     lost_items.add(key, put, cause, true);
+                    self.violations.hidden_losses.extend(self.fates.is_listing().then_some(put.op));
                 }
                 match (early_loss, is_lost_at_end) {
                     (EarlyLoss::Shadowed, true) => self.metrics.shadowed_and_lost += u64::from(put.acked_count),

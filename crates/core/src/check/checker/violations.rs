@@ -21,6 +21,7 @@ pub struct Violations {
     first_losses: BTreeMap<Property, Loss>,
     pub(super) lost_writes: BTreeMap<OpId, Loss>,
     pub(super) anomalies: Vec<Anomaly>,
+    pub(super) hidden_losses: Vec<OpId>,
     pub(super) undecided: u64,
     pub(super) has_late_write: bool,
     pub(super) opportunities: Opportunities,
@@ -88,6 +89,11 @@ impl Violations {
     /// Returns the writes that the final state lacks, if the checker was asked to list them.
     pub fn lost_writes(&self) -> &BTreeMap<OpId, Loss> {
         &self.lost_writes
+    }
+
+    /// Returns the lost writes that a later write has covered up, if the checker was asked to list lost writes.
+    pub fn hidden_losses(&self) -> &[OpId] {
+        &self.hidden_losses
     }
 
     /// Returns each event that counts as a harm, if the checker was asked to list lost writes.

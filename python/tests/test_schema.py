@@ -48,6 +48,14 @@ def test_the_schema_of_scenarios_takes_short_forms_and_refuses_near_misses():
     cluster = {"nodes": 6, "replication": {"n": {"dc1": 3, "dc2": 3}, "r": "LOCAL_QUORUM"}}
     validator.validate({**short, "cluster": cluster, "chaos": {"faults": ["crash"]}, "expect": ["no_stale_reads"]})
     validator.validate({**short, "expect": [{"metric": "put.latency.p99.99", "below": "1s"}]})
+    aliases = {
+        "cluster": {"nodes": 4, "regions": ["eu"], "hinted_handoff": False, "vnodes": 16, "vector_clocks": True},
+        "clients": [{"rate": "1/s", "region": "eu"}],
+        "script": [{"at": "1s", "partition": [["n1"], ["n2"]]}],
+        "chaos": ["partition"],
+    }
+    validator.validate({**short, **aliases})
+    validator.validate({**short, "cluster": {"nodes": 4, "versioning": "vector_clocks"}})
     for wrong in [
         {"version": 3},
         {"chaos": {"faults": ["fire"]}},

@@ -73,8 +73,8 @@ Examples:
   dynamo-sim fit mine.json --measured quorum.txt --measured level:one=one.txt --free network,storage";
 
 pub(super) const DRILL: &str = "\
-Drills: node-down, node-pause, node-slow, rolling-restart, rack-down, region-down, region-cut,
-streaming, add-node, replace-node, long-outage; only if named: double-load, hot-key.
+Drills: node-down, node-killed, node-pause, node-slow, rolling-restart, rack-down, region-down,
+region-cut, streaming, add-node, replace-node, long-outage; only if named: double-load, hot-key.
 
 Examples:
   dynamo-sim drill cluster.json                      run all applicable drills
@@ -97,7 +97,7 @@ Exit status: 1 if anything is worse, otherwise 3 if anything is undecided, other
 
 pub(super) const PLOT: &str = "\
 Examples:
-  dynamo-sim plot results/nrw-tradeoff/sweep                 all figures
+  dynamo-sim plot results/nrw-tradeoff/sweep                 the main figures
   dynamo-sim plot results/quickstart/run-1 --figure latency  a single figure
   dynamo-sim plot results/nrw-tradeoff/sweep --y get.latency.p99 --x r";
 

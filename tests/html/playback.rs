@@ -418,7 +418,7 @@ fn playback_opens_on_key_of_violation() {
 }
 
 #[test]
-#[ignore = "needs a browser"]
+#[ignore = "needs Chromium"]
 fn playback_opens_at_the_time_of_any_violation() {
     const SCENARIO: &str = r#"{ "version": 2, "duration": "2s", "settle": "0s",
       "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 }, "versioning": "last_write_wins", "hints": "off" },

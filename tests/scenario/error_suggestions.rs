@@ -7,14 +7,10 @@ use crate::common::{combined_output, copy_fixtures, folder};
 #[test]
 fn scenarios_with_guessed_field_names_get_one_error_per_mistake() {
     let folder = copy_fixtures(&["first"]);
-    let files: [(&str, &[&str]); 8] = [
-        (
-            "mixed",
-            &[r#""replication": { "n": 3 }"#, r#""r": 1"#, r#""w": 1"#, "`within_region`", "`get`", "`put`", "`cut`"],
-        ),
+    let files: [(&str, &[&str]); 7] = [
+        ("mixed", &[r#""replication": { "n": 3 }"#, r#""r": 1"#, r#""w": 1"#, "`within_region`", "`get`", "`put`"]),
         ("faults", &["`script`", r#""nodes": "n1""#, r#""nodes": "n1""#]),
-        ("regions", &[r#""regions": ["us", "eu", "asia"], "nodes": 9"#, r#""location": "region:us""#]),
-        ("vnodes", &[r#""ring": { "random_tokens": { "per_node": 64 } }"#]),
+        ("regions", &[r#""regions": ["us", "eu", "asia"], "nodes": 9"#]),
         ("lww", &[r#""versioning": "last_write_wins""#, r#""skew": { "by": "100ms""#]),
         ("expectations", &["`expect`", "`at_most`"]),
         ("store", &[r#""store": "cassandra-4.1"` at the top level"#, r#""nodes": 6"#, "region:dc1"]),
@@ -121,4 +117,18 @@ fn hint_prefers_a_field_of_the_same_object() {
         folder(&[("s.json", scenario), ("fixed.json", &scenario.replace(r#""nodes": "n1""#, r#""among": "n1""#))]);
     place.assert_refused("validate s.json", 2, "`among`");
     place.run_ok("validate fixed.json");
+}
+
+#[test]
+fn near_misses_of_the_readmes_words_get_the_intended_name() {
+    for (fields, intended) in [
+        (r#""cluster": { "nodes": 3 }, "expect": ["lost.write = 0"]"#, "`lost.writes`"),
+        (r#""cluster": { "nodes": 3, "spares": 1 }, "script": [{ "at": "0s", "join": "new" }]"#, r#""spare""#),
+        (r#""cluster": { "nodes": 3 }, "script": [{ "at": "0s", "disk_loss": "n1" }]"#, "`wipe`"),
+        (r#""cluster": { "nodes": 3 }, "chaos": ["disk_loss"]"#, "`wipe`"),
+        (r#""cluster": { "nodes": 3, "conflict_resolution": "lww" }"#, "versioning"),
+    ] {
+        let folder = folder(&[("a.json", &format!(r#"{{ "version": 2, "duration": "1s", {fields} }}"#))]);
+        folder.assert_refused("validate a.json", 2, intended);
+    }
 }

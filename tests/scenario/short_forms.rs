@@ -150,3 +150,44 @@ fn durations_are_rounded_to_nanoseconds() {
     assert_eq!(with_delay("0.3333333333333333ms"), with_delay("333333ns"));
     assert_eq!(with_delay("0.6666666666666666ms"), with_delay("666667ns"));
 }
+
+#[test]
+fn words_of_the_readme_expand_to_their_fields() {
+    let scenario = |cluster: &Json, rest: &Json| {
+        let mut scenario = json!({ "version": 2, "duration": "1s", "network": { "between_regions": "5ms" },
+            "cluster": { "nodes": 4, "regions": ["us", "eu"] }, "clients": [{ "rate": "10/s" }] });
+        scenario["cluster"].as_object_mut().unwrap().extend(cluster.as_object().unwrap().clone());
+        scenario.as_object_mut().unwrap().extend(rest.as_object().unwrap().clone());
+        scenario
+    };
+    let expanded = |scenario: &Json| {
+        let folder = crate::common::folder(&[("a.json", &scenario.to_string())]);
+        folder.json_output("validate a.json --expand", 0)
+    };
+    let in_cluster = [
+        [json!({ "hinted_handoff": false }), json!({ "hints": "off" })],
+        [json!({ "vnodes": 16 }), json!({ "ring": { "random_tokens": { "per_node": 16 } } })],
+        [json!({ "vector_clocks": true }), json!({ "versioning": "vector_clock" })],
+        [json!({ "vector_clocks": "off" }), json!({ "versioning": "last_write_wins" })],
+        [json!({ "versioning": "vector_clocks" }), json!({ "versioning": "vector_clock" })],
+    ];
+    let step = |action: &str| json!({ "script": [{ "at": "0s", action: [["n1", "n2"], ["n3", "n4"]] }] });
+    let at_top_level = [
+        [step("partition"), step("cut")],
+        [json!({ "chaos": ["partition"] }), json!({ "chaos": ["cut"] })],
+        [json!({ "chaos": { "partition": "off" } }), json!({ "chaos": { "cut": "off" } })],
+        [
+            json!({ "clients": [{ "rate": "10/s", "region": "eu" }] }),
+            json!({ "clients": [{ "rate": "10/s", "location": "region:eu" }] }),
+        ],
+    ];
+    let none = json!({});
+    let pairs = in_cluster.iter().map(|pair| pair.each_ref().map(|cluster| scenario(cluster, &none)));
+    for [short, long] in pairs.chain(at_top_level.iter().map(|pair| pair.each_ref().map(|rest| scenario(&none, rest))))
+    {
+        assert_eq!(expanded(&short), expanded(&long));
+    }
+
+    let both = scenario(&json!({ "hints": "on", "hinted_handoff": "off" }), &none).to_string();
+    crate::common::folder(&[("a.json", &both)]).assert_refused("validate a.json", 2, "hinted_handoff");
+}

@@ -8,7 +8,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// The names that real stores use for settings, each with this program's name. Edit distance would not find these.
-const SYNONYMS: [(&str, &str); 8] = [
+const SYNONYMS: [(&str, &str); 10] = [
     ("rf", "n"),
     ("replication_factor", "n"),
     ("replicas", "n"),
@@ -17,6 +17,8 @@ const SYNONYMS: [(&str, &str); 8] = [
     ("write_consistency", "w"),
     ("num_tokens", "per_node"),
     ("vnodes", "per_node"),
+    ("disk_loss", "wipe"),
+    ("conflict_resolution", "versioning"),
 ];
 
 fn nearest_dyn<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {

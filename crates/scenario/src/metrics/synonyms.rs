@@ -6,6 +6,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("faults fault failures events steps schedule timeline nemesis", "script /script"),
     ("partition partitions netsplit split isolate", "cut /script.#.cut"),
     ("crash crashes kill stop fail down", "crash /script.#.crash"),
+    ("disk_loss disk_failure lose_disk data_loss", "wipe /script.#.wipe"),
     ("recover start up", "restart"),
     ("freeze gc_pause suspend", "pause"),
     ("slowdown slow_node slow_disk degrade", "slow"),
@@ -99,8 +100,14 @@ pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &
         .collect();
     let name_synonyms = Vec::from_iter(synonyms(&name));
     let is_match = |known: &&str| {
-        words.iter().all(|meanings| known.split(['.', '_']).any(|word| meanings.contains(&word)))
-            || name_synonyms.contains(known)
+        let has_word = |meanings: &Vec<&str>| {
+            let is_meant = |word: &str| {
+                meanings.contains(&word) || word.strip_suffix('s').is_some_and(|singular| meanings.contains(&singular))
+            };
+            known.split(['.', '_']).any(is_meant)
+        };
+        words.iter().all(has_word) || name_synonyms.contains(known)
     };
-    known.into_iter().filter(is_match).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))
+    let rank = |known: &&str| (known.split(['.', '_']).count(), !known.starts_with("ops."));
+    known.into_iter().filter(is_match).min_by_key(rank)
 }

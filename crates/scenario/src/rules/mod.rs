@@ -132,8 +132,10 @@ impl RuleChecker<'_> {
             }
             let hint = if is_new_member && dynamo_sim_data::nearest(name, [ANY_SPARE]).is_some() {
                 suggestion(name, [ANY_SPARE])
+            } else if is_new_member && self.name_table.nodes.iter().any(|node| !node.member) {
+                format!("; write `\"{ANY_SPARE}\"` for any spare node, or name one; {}", spare_hint(self.name_table))
             } else if is_new_member {
-                format!("; {}", spare_hint(self.name_table))
+                format!("; {}, and write `\"{ANY_SPARE}\"` here", spare_hint(self.name_table))
             } else if let Some(unused_name) = self.suggest_node_for_role(name) {
                 format!(
                     "; `roles` accepts only node names, so use a free one, such as `{unused_name}`, both there and in \

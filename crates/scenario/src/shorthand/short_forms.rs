@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::normalize;
+use super::{aliases, normalize};
 use crate::metrics::requirement;
 use crate::overrides::paths;
 use crate::spec::{Chaos, percentiles};
@@ -130,6 +130,7 @@ pub(crate) fn expand(shapes: &SchemaCursor<'_>, node: &mut Node) {
         *node = node.clone().wrap_in("count").wrap_in("uniform");
         return;
     }
+    aliases::replace(shapes, node);
     match &mut node.value {
         Value::Text(text) if shapes.is_type("Expectation") => {
             // Treat an unknown word without an operator or dot as a misspelled property, which gets a suggestion later.
@@ -352,11 +353,12 @@ pub(crate) fn name_sole_client_group(tree: &mut Node) {
 
 /// Adds the short forms to the definitions of a JSON Schema.
 pub(crate) fn add_to_schema(defs: &mut Json) {
+    aliases::add_to_schema(defs);
     for (action, field) in ACTIONS {
         let short = defs[action]["properties"][field].clone();
         also_allow(&mut defs[action], short);
     }
-    let classes = [&Chaos::DEFAULT_CLASSES[..], &Chaos::OPT_IN_CLASSES].concat();
+    let classes = [&Chaos::DEFAULT_CLASSES[..], &Chaos::OPT_IN_CLASSES, &["partition"]].concat();
     let listed =
         json!({ "type": "array", "items": { "enum": classes }, "description": "Enables only these fault classes." });
     defs["Chaos"]["properties"]["faults"] = listed.clone();

@@ -1,6 +1,6 @@
 //! Tests which writes count as shadowed or masked, and how the output reports them.
 
-use crate::common::{copy_fixtures, run_text, scenario_text, three_owner_scenario};
+use crate::common::{Invocation, copy_fixtures, run_text, scenario_text, three_owner_scenario};
 
 /// The output uses this plural only to report that no writes were lost.
 pub(super) const LOST_WRITES: &str = "lost writes";
@@ -38,6 +38,16 @@ fn tombstone_replacing_tombstone_is_harmless() {
     assert_eq!(harm_counts(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);
     assert_eq!(harm_counts(&["delete A", "put B", "get B"]), [1.0, 1.0, 0.0, 1.0, 0.0]);
     assert_eq!(harm_counts(&["put A", "delete B", "get B"]), [1.0, 1.0, 0.0, 1.0, 1.0]);
+}
+
+#[test]
+fn write_that_is_shadowed_and_lost_is_one_violation() {
+    let script = r#"{ "at": "0s", "skew": { "nodes": "A", "by": "1min" } },
+      { "at": "100ms", "client": "ann", "put": { "key": "K", "value": "a", "via": "A" } },
+      { "at": "200ms", "client": "bob", "put": { "key": "K", "value": "b", "via": "B" } }"#;
+    let set = [r#"expect=["no_lost_acknowledged_writes"]"#];
+    let run = Invocation::new("run x.json --json", &three_owner_scenario(script), &set);
+    run.assert_prints(r#""violations": 1,"#).assert_does_not_print(r#""violations": 2,"#);
 }
 
 #[test]

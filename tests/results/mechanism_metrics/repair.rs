@@ -29,13 +29,6 @@ impl Run {
     fn line(&self, topic: &str) -> String {
         topic_line(&self.screen, topic)
     }
-
-    /// Returns the last cell of the first row below `heading` that has this label.
-    fn last_cell(&self, heading: &str, label: &str) -> &str {
-        let (_, table) = self.screen.split_once(heading).unwrap_or_else(|| panic!("{}", self.screen));
-        let row = table.lines().find(|row| row.starts_with(&format!("  {label} "))).unwrap();
-        row.rsplit("  ").next().unwrap().trim()
-    }
 }
 
 #[test]

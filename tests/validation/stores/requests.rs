@@ -118,6 +118,13 @@ fn scylladb_local_quorum_finds_nothing_in_a_region_without_replicas() {
     }
 }
 
+#[test]
+fn stale_read_in_a_region_without_replicas_blames_no_stand_in() {
+    let scenario = scenario_text("stores/requests/scylla-empty-region");
+    let check = Invocation::new("check x.json --seeds 1", &scenario, &[r#"expect=["regular"]"#]);
+    check.assert_prints("no replicas").assert_does_not_print("stand-in");
+}
+
 /// Such a read overlaps with no write, so nothing about freshness may be asserted.
 #[test]
 fn check_accepts_reads_in_a_region_without_replicas() {

@@ -113,6 +113,9 @@ impl WriteTracker<'_> {
             }
             Mechanism::OwnersChanged if new_owners.is_empty() => self.describe_earlier_rings([write, read]) + &also,
             Mechanism::OwnersChanged => format!("{summary}, to include {}{also}", self.node_names(new_owners)),
+            Mechanism::NoOverlap if read.quorum_replicas.is_empty() => {
+                "the read's level is local, and its region has no replicas".into()
+            }
             Mechanism::NoOverlap if r + w <= n => format!("{summary} (R = {r}, W = {w}, N = {n})"),
             Mechanism::NoOverlap if overlap.is_empty() => {
                 "the read and the write were served by different replicas".into()

@@ -247,6 +247,9 @@ impl WriteTracker<'_> {
         if has_new_owner || quorum_has_former_owner(read) || quorum_has_former_owner(write) {
             return Mechanism::OwnersChanged;
         }
+        if read.quorum_replicas.is_empty() {
+            return Mechanism::NoOverlap;
+        }
         let quorums_too_small = overlap.is_empty() && read.quorum_size() + write.quorum_size() <= write.owners.len();
         let has_no_owner = (0..read.quorum_replicas.len()).all(|position| read.is_stand_in(position));
         if has_no_owner || !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {

@@ -98,8 +98,8 @@ impl WriteTracker<'_> {
             }
         };
         if operation.quorum_replicas.is_empty() {
-            // Only the level `any` counts no particular replica.
-            return "one replica or hint".into();
+            // A read at a local level in a region without replicas, or a write at the level `any`.
+            return if operation.kind == OpKind::Get { "no replica" } else { "one replica or hint" }.into();
         }
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
             operation.quorum_replicas.iter().enumerate().partition(|(position, _)| operation.is_stand_in(*position));

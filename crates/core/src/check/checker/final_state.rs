@@ -25,6 +25,25 @@ use crate::version::{Dot, Scheme, Version};
 /// A suspicion that lasts this long without a fault counts as permanent.
 const PERMANENT_SUSPICION_AGE: Span = Span::from_secs(10);
 
+/// Writes of one key that were lost in the same way. `dot` and `op` identify the first.
+struct LostWrites {
+    count: u32,
+    dot: Dot,
+    op: OpId,
+    are_all_shadowed: bool,
+}
+
+impl LostWrites {
+    fn new(first: &WriteRecord) -> Self {
+        Self { count: 0, dot: first.dot, op: first.op, are_all_shadowed: true }
+    }
+
+    fn add(&mut self, write: &WriteRecord) {
+        self.count += write.acked_count;
+        self.are_all_shadowed &= matches!(write.early_loss, Some(EarlyLoss::Shadowed | EarlyLoss::ShadowedUnmeasured));
+    }
+}
+
 /// The items that lost writes had added.
 #[derive(Default)]
 struct ItemLosses {
@@ -420,7 +439,7 @@ impl Checker<'_> {
                     };
                     listed.push((write.op, cause));
                     lost_items.add(key, write, cause, false);
-                    lost.entry((key, cause, false)).or_insert((0, write.dot, write.op)).0 += write.acked_count;
+                    lost.entry((key, cause, false)).or_insert_with(|| LostWrites::new(write)).add(write);
                 }
             }
             if up.contains(&false) {
@@ -454,10 +473,9 @@ impl Checker<'_> {
                 let is_hidden_by_tombstone = cause == LossCause::Tombstone
                     || cause == LossCause::LastWriteWins
                         && self.replicas.stored_versions(key).all(Version::is_tombstone);
-                let (count, ..) = lost
-                    .entry((key, cause, is_hidden_by_tombstone && put.content == ContentKind::Recreation))
-                    .or_insert((0, put.dot, put.op));
-                *count += put.acked_count;
+                lost.entry((key, cause, is_hidden_by_tombstone && put.content == ContentKind::Recreation))
+                    .or_insert_with(|| LostWrites::new(put))
+                    .add(put);
             }
             let masked_before = (self.metrics.masked_writes, masked.len());
             for (put, early_loss) in truth.early_losses() {
@@ -524,10 +542,9 @@ impl Checker<'_> {
         }
     }
 
-    /// Reports lost writes. `lost` maps (key, cause, hidden by an earlier delete's tombstone) to a count and the first
-    /// write.
-    fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
-        for ((key, cause, is_hidden_recreation), (count, dot, op)) in lost {
+    /// Reports lost writes, grouped by key, cause, and whether an earlier delete's tombstone hides them.
+    fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), LostWrites>) {
+        for ((key, cause, is_hidden_recreation), LostWrites { count, dot, op, are_all_shadowed }) in lost {
             self.metrics.record_lost(cause, count.into());
             let loss = self.fates.loss(op, cause, false);
             self.list_anomalies([Anomaly::of_loss(AnomalyKind::LostWrite, key, op, loss.clone())]);
@@ -548,7 +565,10 @@ impl Checker<'_> {
                 )
             };
             let involved = [key, self.write_name(op)];
-            self.violations.add_loss(Property::NoLostAcknowledgedWrites, (None, &loss), &involved, example);
+            // A shadowed write was reported when it completed.
+            if !are_all_shadowed {
+                self.violations.add_loss(Property::NoLostAcknowledgedWrites, (None, &loss), &involved, example);
+            }
             if !super::allowed_losses::is_allowed(cause, self.config) {
                 self.violations.add_loss(Property::LossesAreExplained, (None, &loss), &involved, example);
             }

@@ -199,7 +199,9 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         SCYLLADB,
-        Trigger::Run(|_, run| timeout_count(run, MetricOp::Put) > 0.0),
+        Trigger::Run(|_, run| {
+            timeout_count(run, MetricOp::Put) > 0.0 && run.stats(&Scope::default()).hints_created > 0
+        }),
         "a write that times out stores no hints for unresponsive replicas; the model stores hints for them",
     )
     .doubting(NoticeKind::RecoveryGap),

@@ -126,7 +126,7 @@ fn rerun_succeeds_after_files_were_partly_renamed() {
     directory.run_expecting(run, 4);
     std::fs::remove_dir(directory.join("out/staleness.csv")).unwrap();
     directory.assert_refused("report out", 2, "contains unfinished results");
-    directory.assert_refused("run smallest -o out", 4, "contains unrelated files");
+    directory.assert_refused("run smallest -o out", 4, "a different scenario");
     directory.run_ok(run);
     assert_same_files(&directory.files("out"), &complete);
 }

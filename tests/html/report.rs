@@ -96,11 +96,16 @@ fn sweep_page_embeds_result_files_exactly() {
     let rows: Vec<Vec<String>> = reader.deserialize().map(|row| row.expect("a row")).collect();
     assert!(!rows.is_empty());
     assert_eq!(data["staleness"]["rows"], json!(rows));
-    for (setting, row) in read_table(sweep_dir.join("summary.csv")).iter().enumerate() {
-        let sent = &data["numbers"]["messages.all"]["cells"][setting][0];
-        assert_eq!(sent.as_f64(), Some(row["messages.all"].parse().expect("a number")));
+    let runs = read_table(sweep_dir.join("runs.csv"));
+    for (setting, cell) in data["numbers"]["messages.all"]["cells"].as_array().unwrap().iter().enumerate() {
+        let (mut messages, mut ops) = (0.0, 0.0);
+        for run in runs.iter().filter(|run| run["setting"] == setting.to_string()) {
+            let [per_op, count] = ["messages.all", "ops.count"].map(|column| run[column].parse::<f64>().unwrap());
+            (messages, ops) = (messages + per_op * count, ops + count);
+        }
+        assert!((cell[0].as_f64().unwrap() - messages / ops).abs() < 1e-5, "{cell}");
     }
-    assert_eq!(data["runs"], read_table(sweep_dir.join("runs.csv")).len());
+    assert_eq!(data["runs"], runs.len());
     assert!(html.matches("<figure ").count() > 2);
 }
 

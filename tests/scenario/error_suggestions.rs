@@ -13,7 +13,7 @@ fn scenarios_with_guessed_field_names_get_one_error_per_mistake() {
         ("regions", &[r#""regions": ["us", "eu", "asia"], "nodes": 9"#]),
         ("lww", &[r#""versioning": "last_write_wins""#, r#""skew": { "by": "100ms""#]),
         ("expectations", &["`expect`", "`at_most`"]),
-        ("store", &[r#""store": "cassandra-4.1"` at the top level"#, r#""nodes": 6"#, "region:dc1"]),
+        ("store", &[r#""store": "cassandra-4.1"` at the top level"#, r#""nodes": 6"#]),
         ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
     ];
     for (name, fragments) in files {

@@ -162,7 +162,7 @@ fn words_of_the_readme_expand_to_their_fields() {
     };
     let expanded = |scenario: &Json| {
         let folder = crate::common::folder(&[("a.json", &scenario.to_string())]);
-        folder.json_output("validate a.json --expand", 0)
+        serde_json::from_str::<Json>(&folder.run_ok("validate a.json --expand")).unwrap()
     };
     let in_cluster = [
         [json!({ "hinted_handoff": false }), json!({ "hints": "off" })],

@@ -26,7 +26,8 @@ fn line(place: &Folder, terms: &[&str]) -> Vec<[f64; 2]> {
     for point in place.table("overview.csv") {
         let label = format!("{} {} {}.", point["panel"], point["y_label"], point["series"]);
         if terms.iter().all(|term| label.contains(term)) {
-            points.push(["x", "y"].map(|axis| (point[axis].parse::<f64>().unwrap() * 100.0).round() / 100.0));
+            // A label on the horizontal axis is no number.
+            points.push(["x", "y"].map(|axis| (point[axis].parse().unwrap_or(f64::NAN) * 100.0).round() / 100.0));
         }
     }
     points
@@ -96,7 +97,7 @@ fn overview_of_equal_settings_is_refused_with_a_reason() {
 fn overview_that_exceeds_the_height_does_not_prevent_the_other_figures() {
     let fault = r#"--set script=[{"at":"1s","for":"1s","link":{"from":"client:a","to":"all","slower":11}}]"#;
     let place = sweep(&format!("s.json {fault} --axis network.client=1ms,2ms --axis w=1,2 --seeds 11"));
-    let layout = "--width 84mm --height 65mm --no-title --format svg -o .";
+    let layout = "--width 84mm --height 53mm --no-title --format svg -o .";
     place.assert_exit(&format!("plot out {layout}"), 0, &["scorecard.svg", "overview needs a height"]);
     place.assert_refused(&format!("plot out --figure overview {layout}"), 2, "--height");
 }

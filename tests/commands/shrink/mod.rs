@@ -591,7 +591,7 @@ fn setting_of_a_sweep_shrinks_with_the_expectations_that_apply_to_it() {
           "sweep": { "axes": { "r": [1, 2] } },
           "expect": [{ "metric": "get.count", "equals": 0, "where": { "r": 2 } }] }"#,
     )]);
-    folder.run("shrink a.json --where r=2 --budget 20 -o small.json");
+    folder.run("shrink a.json --where r=2 --budget 20 --test -o small.json");
     folder.run_expecting("run small.json", 1);
     folder.run("shrink a.json --where r=1 --budget 20 -o none.json");
     assert!(!folder.join("none.json").exists());

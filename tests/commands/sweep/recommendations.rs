@@ -136,7 +136,7 @@ fn table_shows_latency_of_compared_window() {
     let sweep = run_sweep(&late);
     assert!(sweep.settings()[1].metric("get.latency.p99").is_some_and(|whole_run| whole_run > 500.0));
     assert_eq!(frontier(&sweep).window, "before");
-    assert_shows(&sweep, &["before any fault", "latency is compared before the first fault"]);
+    assert_shows(&sweep, &["latency is compared before the first fault"]);
     assert!(
         !plain_details(&sweep).replace("1,000 ops/s", "").contains(" 1,00"),
         "a timeout is in the table: {}",

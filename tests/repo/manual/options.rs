@@ -18,7 +18,8 @@ const PAGE_COMMANDS: [(&str, &str); 7] = [
 ];
 
 /// Bare options that do not belong to their page's command: page, option and command (empty for other programs).
-const FOREIGN_OPTIONS: [(&str, &str, &str); 11] = [
+const FOREIGN_OPTIONS: [(&str, &str, &str); 12] = [
+    ("README", "--debug", ""),
     ("speed", "--python", ""),
     ("speed", "--rust", ""),
     ("check", "--chaos", "run"),
@@ -27,8 +28,8 @@ const FOREIGN_OPTIONS: [(&str, &str, &str); 11] = [
     ("nines", "--require", "choose"),
     ("cassandra", "--record", ""),
     ("cassandra", "--predict", ""),
-    ("cluster", "--sshlogin", ""),
-    ("cluster", "--array", ""),
+    ("distributed", "--sshlogin", ""),
+    ("distributed", "--array", ""),
     ("rust", "--example", ""),
 ];
 

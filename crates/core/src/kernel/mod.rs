@@ -15,6 +15,7 @@ pub mod mutant;
 pub(crate) mod name_set;
 pub(crate) mod prefetch;
 pub(crate) mod queue;
+mod quoting;
 pub(crate) mod rng;
 pub(crate) mod sampler;
 pub(crate) mod samples;
@@ -33,6 +34,7 @@ pub use math::{beta_p_inverse, exp, exp_m1, ln, ln_1p, normal_cdf, normal_densit
 pub use mutant::{CaughtBy, Mutant};
 pub use name_set::NameSet;
 pub use queue::Queue;
+pub use quoting::quote;
 pub use rng::{Keyed, Purpose, Stream, derive};
 pub use samples::SortedSamples;
 pub use time::{SimTime, Span};

@@ -16,20 +16,6 @@ const DAY_NS: u64 = 24 * HOUR_NS;
 /// The default number of significant digits.
 const SIGNIFICANT_DIGITS: usize = 3;
 
-/// Quotes a user's text, and escapes only quotes, backslashes and control characters. `Debug` would also escape
-/// combining marks and joiners, which many scripts need.
-pub fn quote(text: &str) -> String {
-    let mut quoted = String::from('"');
-    for c in text.chars() {
-        if c.is_control() || matches!(c, '"' | '\\') {
-            quoted.extend(c.escape_debug());
-        } else {
-            quoted.push(c);
-        }
-    }
-    quoted + "\""
-}
-
 /// Formats an integer with a regularly pluralised noun: `1 run`, `1,200 runs`.
 pub fn pluralize(number: impl Display, noun: &str) -> String {
     let number = number.separate_with_commas();

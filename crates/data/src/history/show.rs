@@ -1,6 +1,6 @@
 //! Formats the verdicts on a history as text and as JSON.
 
-use dynamo_sim_core::measure::humanize::quote;
+use dynamo_sim_core::kernel::quote;
 use std::fmt::Write as _;
 
 use dynamo_sim_core::check::linear::HistoryVerdict;

@@ -1,8 +1,8 @@
 //! Formats the names of nodes, clients, keys and operations for traces, and parses the names that a user gives.
 
 use dynamo_sim_core::cluster::{Action, RunConfig};
+use dynamo_sim_core::kernel::quote;
 use dynamo_sim_core::kernel::{Endpoint, KeyId, NodeId, OpId, SessionId};
-use dynamo_sim_core::measure::humanize::quote;
 use dynamo_sim_core::workload::Routing;
 
 use crate::input_error::InputError;

@@ -18,6 +18,7 @@ use dynamo_sim_scenario::spec::Spec;
 use dynamo_sim_scenario::sweep::axis_labels;
 use dynamo_sim_trace::explain::Symptom;
 
+use super::effect::{AffectedRuns, Cost, Effect};
 use super::experiments::{Kept, RunTrials, Trial, TrialResult, Variation};
 use super::harms::counts_with_lost_disk;
 use super::limits::exceeds_limit;
@@ -46,57 +47,6 @@ pub enum Problem {
 pub enum Demand {
     CompleteFix,
     FewerRuns,
-}
-
-/// The number of runs that show a problem, without and with a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct AffectedRuns {
-    pub before: u64,
-    pub after: u64,
-}
-
-/// What a fix does to the runs of the same seeds.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Effect {
-    pub seeds: RangeInclusive<u64>,
-    /// The runs with the problem that the fix is for.
-    pub affected: AffectedRuns,
-    /// The number of failing seeds outside `seeds` that are known to pass with the fix.
-    pub other_passing: u64,
-    /// A failing seed outside `seeds` that fails with the fix too.
-    pub still_failing: Option<u64>,
-    pub price: Vec<Cost>,
-}
-
-impl Effect {
-    pub const fn is_complete(&self) -> bool {
-        self.affected.after == 0 && self.still_failing.is_none()
-    }
-}
-
-/// Something that a fix makes worse.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Cost {
-    /// The name, unit and values of its row in a comparison.
-    pub measure: String,
-    pub unit: String,
-    pub values: [Option<f64>; 2],
-    /// The measure and its values in words.
-    pub text: String,
-    /// The harm, if the row counts it for all clients.
-    pub harm: Option<HarmCost>,
-    pub lost_guarantee: Option<Property>,
-}
-
-// A comparison has no NaN values.
-impl Eq for Cost {}
-
-/// The amount of a harm without and with a fix.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct HarmCost {
-    pub kind: CheckHarmKind,
-    pub runs: AffectedRuns,
-    pub totals: [u64; 2],
 }
 
 /// Returns what is worse on the second side. Each has its scenario and its runs.

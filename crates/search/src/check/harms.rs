@@ -12,9 +12,9 @@ use dynamo_sim_core::measure::humanize::precise_percent;
 use dynamo_sim_scenario::generate::FaultKind;
 use serde::{Deserialize, Serialize};
 
-use super::advice::Effect;
 use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
+use super::effect::Effect;
 use super::faults::{TriedFaults, is_fault};
 use super::harm_amounts::{HarmAmount, HarmAmounts, MeasuredRun};
 

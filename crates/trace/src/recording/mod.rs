@@ -311,7 +311,7 @@ pub struct CreatedVersion {
     pub acked_at: Option<SimTime>,
     /// For a lost write, when the last copy or hint of this version and of all its descendants disappeared.
     pub lost_at: Option<SimTime>,
-    /// The same, for a write whose loss a later write has covered up.
+    /// Like `lost_at`, for a write whose loss a later write has covered up.
     pub hidden_loss_at: Option<SimTime>,
 }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::quote;
 use crate::kernel::time::Span;
-use crate::measure::humanize::quote;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Siblings, Value, Version};
 

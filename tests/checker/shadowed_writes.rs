@@ -46,7 +46,7 @@ fn write_that_is_shadowed_and_lost_is_one_violation() {
       { "at": "100ms", "client": "ann", "put": { "key": "K", "value": "a", "via": "A" } },
       { "at": "200ms", "client": "bob", "put": { "key": "K", "value": "b", "via": "B" } }"#;
     let set = [r#"expect=["no_lost_acknowledged_writes"]"#];
-    let run = Invocation::new("run x.json --json", &three_owner_scenario(script), &set);
+    let run = Invocation::new("run x.json --format json", &three_owner_scenario(script), &set);
     run.assert_prints(r#""violations": 1,"#).assert_does_not_print(r#""violations": 2,"#);
 }
 

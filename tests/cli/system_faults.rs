@@ -1,5 +1,7 @@
 //! Tests commands on a system that kills them, cannot sync files, or has a dumb terminal.
 
+#![expect(clippy::disallowed_types, reason = "the compiled library is a constant, not state")]
+
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
@@ -12,7 +14,7 @@ use crate::common::{Folder, combined_output, root, status};
 static LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| {
     let library = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("system-faults.so");
     let mut compiler = Command::new("cc");
-    compiler.args(["-std=c2x", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"]).arg(&library);
+    compiler.args(["-std=c23", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"]).arg(&library);
     assert!(compiler.arg(root().join("tests/data/system/faults.c")).status().unwrap().success());
     library
 });

@@ -1,5 +1,7 @@
 //! A list of a run's values that finds the entries of a window and of clients without scanning those of all others.
 
+#![expect(clippy::disallowed_types, reason = "the index is a cache of one list, and no global state")]
+
 use std::ops::Deref;
 use std::sync::OnceLock;
 

@@ -472,7 +472,7 @@ mod tests {
         Record {
             summary: kept,
             row: Row {
-                parts: Vec::new(),
+                parts: Default::default(),
                 columns,
                 windows,
                 unavailability: Some(0.1),

@@ -66,6 +66,26 @@ fn one_line_names_the_group_that_is_worst_off() {
 }
 
 #[test]
+fn groups_that_are_worst_off_in_other_settings_are_named() {
+    let clients =
+        r#"clients=[{"name":"a","rate":"100/s","mix":{"get":1}},{"name":"b","rate":"100/s","mix":{"get":1}}]"#;
+    let link =
+        r#"network.links=[{"between":["client:a","all"],"delay":"10ms"},{"between":["client:b","all"],"delay":"1ms"}]"#;
+    let sweep = format!("sweep s.json --set r=1 --set {clients} --set {link} --axis network.links.1.delay=1ms,50ms");
+    let screen = one_line(&constant().run_ok(&sweep));
+    assert!(screen.contains("100 ms, against 20 ms for `a`. In other settings: `a`."), "{screen}");
+}
+
+#[test]
+fn harm_has_one_column() {
+    let scenario = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 },
+      "clients": [{ "count": 4, "rate": "200/s", "keys": 3, "data": "set", "mix": { "update": 1 } }],
+      "sweep": { "seeds": 2, "axes": { "versioning": ["dotted", "last_write_wins"] } } }"#;
+    let screen = folder(&[("s.json", scenario)]).run_ok("sweep s.json");
+    assert_eq!(screen.matches("items").count(), 1, "{screen}");
+}
+
+#[test]
 fn page_has_the_grids_and_the_advice_of_the_terminal() {
     let place = constant();
     let crash = r#"--set script=[{"at":"1s","for":"1s","crash":"n2"}] --set quorum=strict"#;

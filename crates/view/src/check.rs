@@ -5,6 +5,8 @@ mod fixes;
 mod scope;
 mod summary;
 
+pub use summary::MAX_SHOWN_VIOLATIONS;
+
 use dynamo_sim_campaign::StatusExt;
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,8 +80,8 @@ pub struct Report<'a> {
     pub test: ViolationCommand<'a>,
     /// The number of expectations written by the user.
     pub user_expectation_count: usize,
-    /// Explains the first occurrence of the most frequent violation.
-    pub diagnosis: Option<&'a Diagnosis>,
+    /// Explain the first occurrence of each of the most frequent violations, in their order.
+    pub diagnoses: &'a [Option<Diagnosis>],
 }
 
 pub(super) fn status_symbol(status: Status) -> char {
@@ -161,7 +163,7 @@ impl Report<'_> {
         output["settings"] = settings.collect();
         output["faults_added"] = self.has_added_faults.into();
         output["harms"] = harms.collect();
-        output["explanation"] = self.diagnosis.map(diagnosis::to_json).into();
+        output["explanation"] = self.diagnosis(0).map(diagnosis::to_json).into();
         output["test_commands"] = self.test_commands().into_iter().collect();
         output["experiment_runs"] = self.experiment_runs.into();
         output["harms_not_tested"] = survey.untested_harms().into_iter().map(CheckHarmKind::key).collect();
@@ -259,16 +261,21 @@ impl Report<'_> {
         named.flatten().collect()
     }
 
-    pub(crate) fn explanation_lines(&self) -> Vec<String> {
-        let failing_runs = self.seeds.violations().first().map_or(0, |(_, runs)| runs.len());
-        self.diagnosis.map_or_else(Vec::new, |diagnosis| diagnosis::lines(diagnosis, failing_runs))
+    fn diagnosis(&self, rank: usize) -> Option<&Diagnosis> {
+        self.diagnoses.get(rank)?.as_ref()
+    }
+
+    /// Explains the violation with this rank in frequency.
+    pub(crate) fn explanation_lines(&self, rank: usize) -> Vec<String> {
+        let failing_runs = self.seeds.violations().get(rank).map_or(0, |(_, runs)| runs.len());
+        self.diagnosis(rank).map_or_else(Vec::new, |diagnosis| diagnosis::lines(diagnosis, failing_runs))
     }
 
     /// Lists the violations with all their seeds, then the inconclusive checks, then the checks that passed.
     fn verdict_lines(&self) -> Vec<String> {
         let violations = self.seeds.violations();
         let mut lines = Vec::new();
-        for (name, runs) in &violations {
+        for (rank, (name, runs)) in violations.iter().enumerate() {
             let total_runs = pluralize(self.seeds.runs, "run");
             lines.push(format!("✗ {name}: violated in {} of {total_runs}", with_commas(runs.len() as u64)));
             // The failing seeds of the built-in profile were already printed during the check.
@@ -277,9 +284,8 @@ impl Report<'_> {
             }
             for (index, (failure, violation)) in runs.iter().enumerate() {
                 lines.push(violation_line(failure, violation, "", &(self.replay)(failure.seed)));
-                let is_first_failure = index == 0 && *name == violations[0].0;
-                if is_first_failure {
-                    lines.extend(self.explanation_lines());
+                if index == 0 {
+                    lines.extend(self.explanation_lines(rank));
                 }
             }
         }
@@ -291,7 +297,7 @@ impl Report<'_> {
     /// Lists what follows the violations: verdicts that span seeds, and the inconclusive and passed expectations.
     fn other_verdict_lines(&self, level: DetailLevel) -> Vec<String> {
         let is_full = level == DetailLevel::Full;
-        let limit = if is_full { usize::MAX } else { summary::MAX_SHOWN_VIOLATIONS };
+        let limit = if is_full { usize::MAX } else { MAX_SHOWN_VIOLATIONS };
         let violations = self.seeds.violations();
         let unpassed: Vec<_> = self.outcome.decisions.iter().filter(|ruling| !has_passed(ruling)).collect();
         let mut lines = Vec::new();

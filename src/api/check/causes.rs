@@ -6,7 +6,7 @@ use std::sync::Arc;
 use dynamo_sim_campaign::harms::CheckHarmKind;
 use dynamo_sim_campaign::runs::Checks;
 use dynamo_sim_core::measure::humanize::precise_percent;
-use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Seeds};
+use dynamo_sim_search::check::{Check, CheckHarm, Failure, Judge, Overrides, Violation};
 use dynamo_sim_search::{Diagnosis, Examiner};
 use dynamo_sim_trace::explain::WriteTracker;
 
@@ -21,18 +21,16 @@ const MAX_UNSIGHTED_RUNS: usize = 5;
 /// The budget for finding the faults that a violation needs, in small scripts. Each costs about half a run.
 const ISOLATION_BUDGET: u64 = 80;
 
-/// Diagnoses the first run with the most frequent violation. `harms` returns the explained harms, which are costly.
+/// Diagnoses the first of the `runs` with a violation. `harms` returns the explained harms, which are costly.
 /// Returns `None` unless it violates a property, or a limit on a harm.
-pub(in crate::api) fn diagnose_first_violation<'h>(
+pub(in crate::api) fn diagnose_violation<'h>(
     scenario: &Scenario,
     check: &Check<'_>,
-    seeds: &Seeds,
+    runs: &[(&Failure, &Violation)],
     judge: &Judge<'_>,
     harms: &dyn Fn() -> &'h [CheckHarm],
 ) -> Option<Diagnosis> {
     let host = &*scenario.host;
-    let violations = seeds.violations();
-    let (_, runs) = violations.first()?;
     let (first, first_violation) = runs[0];
     let problem = check.problem(first_violation)?;
     let symptom = &check.symptom(problem)?;

@@ -24,7 +24,7 @@ use dynamo_sim_scenario::Node;
 use dynamo_sim_scenario::generate::{Additions, PinnedField, Swarm};
 use dynamo_sim_search::check::{CheckHarm, Depth, Judge, Outcome, SEEDS, SeedResult, Simulator, Trial, UntriedFault};
 use dynamo_sim_search::{Diagnosis, check};
-use dynamo_sim_view::check::{Report, price};
+use dynamo_sim_view::check::{MAX_SHOWN_VIOLATIONS, Report, price};
 use dynamo_sim_view::{check_format as report, ci};
 
 use super::host::Abort;
@@ -79,7 +79,7 @@ pub struct Check {
     has_sample: bool,
     longer_settle: Option<Span>,
     harms: Vec<CheckHarm>,
-    diagnosis: Option<Diagnosis>,
+    diagnoses: Vec<Option<Diagnosis>>,
     experiment_runs: u64,
     pub(super) own_expectation_count: usize,
     untried_faults: Vec<UntriedFault>,
@@ -91,7 +91,7 @@ pub struct Check {
 /// What a check finds out by repeating some of its runs.
 struct Causes {
     harms: Vec<CheckHarm>,
-    diagnosis: Option<Diagnosis>,
+    diagnoses: Vec<Option<Diagnosis>>,
     experiment_runs: u64,
 }
 
@@ -171,7 +171,7 @@ impl Scenario {
             ))
         };
         let harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
-        let Causes { harms, diagnosis, experiment_runs } = self.find_causes(&check, &seeds, harms, options);
+        let Causes { harms, diagnoses, experiment_runs } = self.find_causes(&check, &seeds, harms, options);
         if host.is_stopped() {
             return Err(self.report_interrupted_check(&seeds, last, additions));
         }
@@ -185,7 +185,7 @@ impl Scenario {
                 .filter_map(|setting| setting.spec.conclusive_settle().filter(|&settle| settle > setting.spec.settle))
                 .max(),
             harms,
-            diagnosis,
+            diagnoses,
             experiment_runs,
             own_expectation_count: check.user_expectation_count(),
             untried_faults: check.untried_faults(&seeds),
@@ -202,7 +202,7 @@ impl Scenario {
         })
     }
 
-    /// Diagnoses the first violation, and adds causes and fixes to `harms`.
+    /// Diagnoses the violations that the summary shows, and adds causes and fixes to `harms`.
     fn find_causes(
         &self,
         check: &check::Check<'_>,
@@ -232,13 +232,15 @@ impl Scenario {
             (harms, runs)
         };
         let explained = LazyCell::new(|| explain(Depth::CauseAndFix));
-        let diagnose = || causes::diagnose_first_violation(self, check, seeds, &judge, &|| &explained.0);
-        let diagnosis = if check.is_built_in() { None } else { host.catch_unless_stopped(diagnose).ok().flatten() };
-        let is_diagnosis_enough = options.is_summary_only
-            && (diagnosis.is_some() || seeds.failures.is_empty())
-            && !Report::summarizes_causes_beside_diagnosis(seeds, check.user_expectation_count());
+        let mut diagnoses = Vec::new();
+        for (_, runs) in seeds.violations().iter().take(if check.is_built_in() { 0 } else { MAX_SHOWN_VIOLATIONS }) {
+            let diagnose = || causes::diagnose_violation(self, check, runs, &judge, &|| &explained.0);
+            diagnoses.push(host.catch_unless_stopped(diagnose).ok().flatten());
+        }
+        let is_diagnosis_enough =
+            options.is_summary_only && check.user_expectation_count() > 0 && diagnoses.iter().all(Option::is_some);
         let (harms, runs) = if is_diagnosis_enough { explain(Depth::NeedForFaults) } else { explained.clone() };
-        Causes { harms, diagnosis, experiment_runs: runs + judge.runs() }
+        Causes { harms, diagnoses, experiment_runs: runs + judge.runs() }
     }
 
     /// Evaluates the seeds in order, until `max_failing` of them have failed.
@@ -421,7 +423,7 @@ impl Check {
             outcome: &self.outcome,
             expectations: &self.expectations,
             harms: &self.harms,
-            diagnosis: self.diagnosis.as_ref(),
+            diagnoses: &self.diagnoses,
             experiment_runs: self.experiment_runs,
             untried_faults: &self.untried_faults,
             unguaranteed: &self.unguaranteed,

@@ -247,7 +247,9 @@ impl Scenario {
         let store_file = self.with_store(selection.setting(), &result.spec);
         let doubt = isolated.as_ref().and_then(|isolated| self.doubt_about_cause(isolated, &result.spec));
         let test_doubt = match (&isolated, &extension) {
-            (Some(isolated), Some(test)) if doubt.is_none() => self.doubt_about_test(isolated, &test.text()),
+            (Some(isolated), Some(test)) if doubt.is_none() || isolated.spec.is_none() => {
+                self.doubt_about_test(isolated, &test.text())
+            }
             _ => None,
         };
         let is_test = options.as_test;

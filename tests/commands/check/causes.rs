@@ -170,3 +170,45 @@ fn quorums_of_all_replicas_are_never_said_not_to_overlap() {
     let cause = find_harm(&check, "stale_reads")["cause"].to_string();
     assert!(cause.contains("timestamp") && !cause.contains("overlap"), "{cause}");
 }
+
+/// The pause is the only fault in the window `gc`, and the cut the only one in `late`.
+#[test]
+fn each_violated_limit_has_the_steps_and_the_cause_of_its_own_window() {
+    let scenario = r#"{ "version": 2, "duration": "4s", "network": { "within_region": "2ms" },
+      "cluster": { "nodes": 3, "replication": { "r": 2, "w": 2, "quorum": "strict" } },
+      "windows": { "late": { "from": "2s", "to": "4s" } },
+      "clients": [{ "name": "cms", "rate": "25/s", "keys": 4, "mix": { "put": 1 } },
+        { "name": "mobile", "rate": "30/s", "keys": 4, "r": 1, "mix": { "get": 1 } },
+        { "name": "batch", "rate": "15/s", "key_prefix": "b", "w": 3, "timeout": "100ms", "mix": { "put": 1 } }],
+      "script": [{ "name": "gc", "at": "500ms", "for": "600ms", "pause": "n1" },
+        { "at": "2500ms", "for": "1s", "cut": [["n1", "n2"], ["n3"]] }],
+      "expect": ["stale.reads of mobile in late = 0", "ops.success of batch in gc >= 95%"] }"#;
+    let parts = ["n1 was paused", "batch/1's put", "mobile/1's get", "R = 1, W = 2"];
+    folder(&[("s.json", scenario)]).assert_exit("check s.json --seeds 2", 1, &parts);
+}
+
+/// Each disk needs 20 ms for a read, and gets 100 of them a second.
+#[test]
+fn timeout_on_overloaded_disks_is_blamed_on_their_queues() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "chaos": "off",
+      "cluster": { "nodes": 3, "replication": { "r": 3, "quorum": "strict" }, "storage": { "read": "20ms" } },
+      "clients": [{ "rate": "100/s", "timeout": "200ms", "mix": { "get": 1 } }], "expect": ["ops.success = 1"] }"#;
+    folder(&[("s.json", scenario)]).assert_exit("check s.json --seeds 1", 1, &["queues or storage"]);
+}
+
+/// The reads of `orders` are fresh, since they share a region with its writes.
+#[test]
+fn fix_across_regions_leaves_the_reads_of_the_writer_alone() {
+    let scenario = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "3s", "chaos": "off",
+      "cluster": { "nodes": 6, "regions": ["us", "eu"],
+        "replication": { "n": { "per_region": 3 }, "r": "local_quorum", "w": "local_quorum" } },
+      "network": { "between_regions": "60ms" },
+      "clients": [{ "name": "orders", "location": "region:us", "rate": "30/s", "keys": 5, "mix": { "put": 1, "get": 1 } },
+        { "name": "dash", "location": "region:eu", "rate": "30/s", "keys": 5, "mix": { "get": 1 }, "r": "local_one" }],
+      "expect": ["stale.fraction of dash < 1%"] }"#;
+    let directory = folder(&[("s.json", scenario)]);
+    let screen = directory.assert_exit("check s.json --seeds 2", 1, &["clients.dash.r=quorum", "orders.w=quorum"]);
+    assert!(!screen.contains("orders.r="), "{screen}");
+    let shrunk = directory.run("shrink s.json --chaos --seed 1 --test --budget 100 -o t.json");
+    assert!(crate::common::combined_output(&shrunk).contains("cannot pass with clients.dash.r=quorum"));
+}

@@ -155,6 +155,15 @@ fn coupled_quorums_get_an_overview_that_names_the_worst_group() {
     assert!(!place.read("fault-quorums.svg").contains("this line"));
 }
 
+/// With R=3, every get fails while n1 is down.
+#[test]
+fn latency_that_one_setting_lacks_is_not_called_unchanged() {
+    let fault = r#"--set script=[{"at":"0s","crash":"n1"}] --set quorum=strict"#;
+    let place = sweep(&format!("s.json {fault} --axis r=2,3"));
+    let caption = place.assert_exit("plot out --figure overview --no-title --format svg -o .", 0, &[]);
+    assert!(!caption.split("Unchanged:").skip(1).any(|unchanged| unchanged.contains("get P")), "{caption}");
+}
+
 #[test]
 fn axis_of_one_group_among_several_names_it() {
     let place = sweep(

@@ -592,3 +592,26 @@ fn invalid_input_is_rejected_before_running() {
         dir.assert_refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
     }
 }
+
+/// The playground's tests cover the smaller sweeps.
+#[test]
+#[ignore = "slow"]
+fn each_setting_of_a_large_example_is_a_valid_scenario() {
+    let mut count = 0;
+    for entry in std::fs::read_dir(crate::common::root().join("scenarios")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.extension().is_none_or(|extension| extension != "json") {
+            continue;
+        }
+        let loaded = crate::common::load_file(&path, &[]);
+        if loaded.settings.len() > 40 {
+            let campaign = dynamo_sim_campaign::Campaign::from_scenario(loaded, None).unwrap();
+            for setting in &campaign.loaded.settings {
+                let alone = crate::common::load_text(&campaign.standalone_spec(setting, 1).to_string(), &[]);
+                assert!(dynamo_sim_campaign::Campaign::from_scenario(alone, None).is_ok(), "{}", path.display());
+                count += 1;
+            }
+        }
+    }
+    assert!(count >= 220);
+}

@@ -121,7 +121,8 @@ fn scylladb_local_quorum_finds_nothing_in_a_region_without_replicas() {
 #[test]
 fn stale_read_in_a_region_without_replicas_blames_no_stand_in() {
     let scenario = scenario_text("stores/requests/scylla-empty-region");
-    let check = Invocation::new("check x.json --seeds 1", &scenario, &[r#"expect=[{"metric":"stale.reads","equals":0}]"#]);
+    let check =
+        Invocation::new("check x.json --seeds 1", &scenario, &[r#"expect=[{"metric":"stale.reads","equals":0}]"#]);
     check.assert_prints("no replicas").assert_does_not_print("stand-in");
 }
 

@@ -4,7 +4,8 @@ use dynamo_sim_scenario::spec::OneOrMany;
 use std::collections::BTreeSet;
 
 use dynamo_sim_core::check::{
-    Bound, Expectation, Guarantee, Property, PropertyResult, Query, QueryFilter, REGION_PREFIX, Subject, Versus,
+    Bound, Expectation, Guarantee, Property, PropertyResult, Query, QueryFilter, REGION_PREFIX, Subject, Tolerance,
+    Versus,
 };
 use dynamo_sim_data::InputError;
 use dynamo_sim_scenario::expectations::{Resolved, counterpart, matches};
@@ -56,7 +57,8 @@ fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectati
 }
 
 /// Rewrites an expectation of a sweep so that it applies to a single run, with the bounds that it has in
-/// `setting`. Returns `None` if the expectation compares settings, or does not apply to this one.
+/// `setting`. Returns `None` if the expectation compares settings, needs several seeds, or does not apply to this
+/// setting.
 pub fn for_single_run(
     declared: &spec::Expectation,
     expectation: &Expectation,
@@ -67,6 +69,11 @@ pub fn for_single_run(
     }
     let mut isolated = spec::Expectation { where_: None, along: None, over: None, claim: None, ..declared.clone() };
     let index = expectation.settings.iter().position(|other| *other == setting)?;
+    match &expectation.subject {
+        Subject::Metric { within: Some(Tolerance::StandardErrors(_)), .. } => return None,
+        Subject::Property { properties, .. } if properties[index].is_empty() => return None,
+        _ => {}
+    }
     for bound in isolated.bounds_mut() {
         if let Some(OneOrMany::Many(values)) = bound {
             let value = values.get(*expectation.points.get(index)? as usize)?.clone()?;

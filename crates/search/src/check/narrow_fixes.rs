@@ -57,6 +57,15 @@ pub(super) fn level_changes(spec: &Spec, affected: &[&ClientGroup], aim: Aim) ->
                 }
             }
         }
+        // One group's reads overlap with another's writes, whatever the first group writes or the second reads.
+        if aim == Aim::FreshReads && together.len() > 2 {
+            for read in &together {
+                let Some(reader) = read.0.strip_suffix(".r") else { continue };
+                let is_other_writer = |path: &str| path.strip_suffix(".w").is_some_and(|writer| writer != reader);
+                let writes = together.iter().filter(|(path, _)| is_other_writer(path));
+                changes.extend(writes.map(|write| vec![read.clone(), write.clone()]));
+            }
+        }
         if together.len() > 1 {
             changes.push(together);
         }

@@ -280,6 +280,7 @@ impl WriteTracker<'_> {
                 Silence::LostMessage => format!("a message to or from {nodes} was lost"),
                 Silence::Suspected => format!("{nodes} {was} taken to be down"),
                 Silence::Slow => format!("{nodes} {was} too slow"),
+                Silence::Unserved => format!("the request was held up in the queues or storage of {nodes}"),
                 Silence::NotReached => format!("the write never reached {nodes}"),
             }
         }));

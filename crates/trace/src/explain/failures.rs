@@ -117,6 +117,7 @@ impl WriteTracker<'_> {
         let last = response.unwrap_or(ask);
         let outage =
             self.outages.iter().find(|(at, other, _)| *other == node && (last.at..request.ended_at()).contains(at));
+        let end = request.ended.map_or(last.at, |(at, _)| at);
         let (at, why) = match (last.event, outage) {
             (ReplicaEvent::Dropped(DropReason::Cut), _) => (last.at, Silence::Partition),
             (ReplicaEvent::Dropped(_), _) => (last.at, Silence::LostMessage),
@@ -125,7 +126,8 @@ impl WriteTracker<'_> {
             (ReplicaEvent::ReceiverDown, _) => (last.at, Silence::Down),
             (ReplicaEvent::ReceiverPaused, _) => (last.at, Silence::Paused),
             (ReplicaEvent::Received, Some(&(at, _, why))) => (at, why),
-            _ => (request.ended.map_or(last.at, |(at, _)| at), Silence::Slow),
+            (ReplicaEvent::Received, None) if !is_coordinator => (end, Silence::Unserved),
+            _ => (end, Silence::Slow),
         };
         Some(SilentNode { at, node, why, has_responded: response.is_some(), is_coordinator })
     }

@@ -45,6 +45,8 @@ pub enum Silence {
     /// The coordinator took it to be down, and did not ask it.
     Suspected,
     Slow,
+    /// A replica has received the request, which is in its queues or storage.
+    Unserved,
     /// Another node was to pass the write on to it.
     NotReached,
 }
@@ -151,6 +153,7 @@ impl Mechanism {
             Mechanism::Silence(Silence::LostMessage) => "a lost message",
             Mechanism::Silence(Silence::Suspected) => "a replica that is taken to be down",
             Mechanism::Silence(Silence::Slow) => "a late response",
+            Mechanism::Silence(Silence::Unserved) => "a replica's queues or storage",
             Mechanism::Silence(Silence::NotReached) => "a write that is not passed on",
             Mechanism::FailedRequest => "a failed request",
             Mechanism::LossyMerge => "a merge that drops items",

@@ -279,6 +279,7 @@ impl WriteTracker<'_> {
             }
             Silence::Slow if silent.has_responded => format!("{message} is still in flight"),
             Silence::Slow => format!("{name} has not responded yet"),
+            Silence::Unserved => format!("{name} has received the request, but has not served it yet"),
             Silence::NotReached => format!("the write has not been passed on to {name}"),
         }
     }

@@ -6,7 +6,7 @@ use dynamo_sim_campaign::harms::{CLIENT_VISIBLE, CheckHarmKind, CheckHarmKindExt
 use dynamo_sim_campaign::nines::refers_to_nines;
 use dynamo_sim_campaign::verdicts::{Decision, ExpectationDecision};
 use dynamo_sim_campaign::{Status, StatusExt};
-use dynamo_sim_core::check::{Expectation, Property, Subject, Verdict};
+use dynamo_sim_core::check::{Expectation, Property, QueryFilter, Subject, Verdict};
 use dynamo_sim_core::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
 use dynamo_sim_scenario::generate::{FaultKind, Remedy};
 use dynamo_sim_search::check::{
@@ -25,7 +25,7 @@ use crate::outcome_tables::DetailLevel;
 const MAX_LINES: usize = 17;
 
 /// The maximum number of violations in the summary.
-pub(super) const MAX_SHOWN_VIOLATIONS: usize = 3;
+pub const MAX_SHOWN_VIOLATIONS: usize = 3;
 
 /// The maximum number of settings that the summary lists for each verdict.
 const MAX_SHOWN_SETTINGS: usize = 12;
@@ -49,11 +49,6 @@ impl Report<'_> {
         }
         let seen = wrap_row("also seen", others.into_iter().map(describe_harm).collect());
         join_paragraphs([[verdicts, self.fault_row(), seen, self.closing_lines()].concat()])
-    }
-
-    /// Returns whether a summary that diagnoses its first violation also gives the cause of any harm.
-    pub fn summarizes_causes_beside_diagnosis(seeds: &Seeds, user_expectation_count: usize) -> bool {
-        user_expectation_count == 0 || seeds.violations().len() > 1
     }
 
     /// Formats the summary for a scenario without expectations, whose user wants to know what can go wrong, and why.
@@ -259,37 +254,33 @@ impl Report<'_> {
                 lines.push(format!("✗ {name}: violated in {runs} of {total_runs}, first with seed {seed}"));
             }
             // The failing seeds of the built-in profile were already printed during the check.
-            match index {
-                _ if self.is_built_in => {}
-                0 => lines.extend(self.first_violation_lines(runs[0])),
-                _ => {
-                    lines.extend(self.undiagnosed_cause_lines(runs[0]));
-                    lines.push(self.replay_line(failure.seed));
-                    lines.extend(self.shrink_line(runs[0]));
-                }
+            if self.is_built_in {
+                continue;
             }
+            if index == 0 {
+                lines.extend(self.first_seed_lines(runs[0]));
+            }
+            lines.extend(match self.diagnosis(index) {
+                Some(_) => self.explanation_lines(index),
+                None => self.undiagnosed_cause_lines(runs[0]),
+            });
+            lines.push(self.replay_line(failure.seed));
+            lines.extend(self.shrink_line(runs[0]));
         }
         lines.extend(self.other_verdict_lines(DetailLevel::Standard));
         lines.extend(self.setting_rows(MAX_SHOWN_SETTINGS));
         lines
     }
 
-    fn first_violation_lines(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
+    fn first_seed_lines(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
         let is_property = Property::from_name(&violation.what).is_some();
-        let heading = match self.diagnosis {
+        let heading = match self.diagnosis(0) {
             _ if self.forbids_harm(&violation.what) => violation.example.clone(),
             Some(_) if is_property => format!("{} is violated", violation.what),
             _ => format!("{}: {}", violation.what, truncate_example(&violation.example)),
         };
-        let mut lines = wrap_with_label("    seed    ", &format!("{}{setting}: {heading}", failure.seed));
-        lines.extend(self.explanation_lines());
-        if self.diagnosis.is_none() {
-            lines.extend(self.undiagnosed_cause_lines((failure, violation)));
-        }
-        lines.push(self.replay_line(failure.seed));
-        lines.extend(self.shrink_line((failure, violation)));
-        lines
+        wrap_with_label("    seed    ", &format!("{}{setting}: {heading}", failure.seed))
     }
 
     /// Gives the cause of the harm behind a violation that has no diagnosis, or says that it is unknown.
@@ -299,6 +290,10 @@ impl Report<'_> {
         let symptom = match (Property::from_name(&violation.what), self.expectations.iter().find(has_name)) {
             (Some(property), _) => Some(Symptom::of_property(property)),
             (None, Some(Expectation { subject: Subject::Metric { query, .. }, .. })) if violation.is_excess => {
+                // The cause of a harm is found for all clients and the whole run.
+                if query.narrow != QueryFilter::default() {
+                    return wrap_with_label("    cause   ", "unknown");
+                }
                 Symptom::of_query(query)
             }
             (None, _) => None,
@@ -308,7 +303,7 @@ impl Report<'_> {
         let reason = match harms.max_by_key(|harm| harm.severity()) {
             Some(harm) => return cause_lines(harm),
             None if failure.has_aborted => return Vec::new(),
-            None if symptom.is_some() => "unknown: only the most frequent violation is examined",
+            None if symptom.is_some() => "unknown",
             None => "unknown: only properties and harms are examined",
         };
         wrap_with_label("    cause   ", reason)

@@ -84,7 +84,7 @@ pub fn markdown(report: &Report<'_>) -> String {
     }
     page.problem_table(&test_cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.setting_rows(usize::MAX).join("\n"));
-    page.code(&report.explanation_lines().join("\n"));
+    page.code(&report.explanation_lines(0).join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));

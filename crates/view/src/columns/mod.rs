@@ -9,6 +9,7 @@ pub(crate) mod measures;
 pub(crate) mod metrics;
 pub(crate) mod worst_clients;
 
+use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Query;
 use dynamo_sim_results::Column;
 use dynamo_sim_results::outcomes::{OPERATIONS_MIN, Outcome, Window, windows};
@@ -59,9 +60,11 @@ impl<'a> Columns<'a> {
         let has_mechanisms = grids.as_ref().is_none_or(GridLayout::has_other_axes);
         let mut unnamed = if has_mechanisms { metrics::unnamed(sweep) } else { Vec::new() };
         let has_throughput = measures.contains(&Measure::Throughput);
+        let harms = run_harms::seen(sweep);
         unnamed.retain(|column| {
             column.query().is_some_and(|query| {
                 !displayed.contains(&query)
+                    && harms.iter().all(|harm| harm.declaration().metric != query.metric)
                     && named.iter().all(|named| named.query().as_ref() != Some(&query))
                     && (!has_throughput || query.metric != Measure::Throughput.metric())
             })

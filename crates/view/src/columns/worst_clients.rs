@@ -1,8 +1,10 @@
 //! Finds the client group or region that is clearly worst off in some setting, which the rows of all clients would hide.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use dynamo_sim_core::check::REGION_PREFIX;
 use dynamo_sim_core::measure::Stat;
-use dynamo_sim_core::measure::humanize::{duration_ms, precise_percent};
+use dynamo_sim_core::measure::humanize::{duration_ms, precise_percent, truncated_list};
 use dynamo_sim_results::outcomes::{CLASSES, OPERATIONS_MIN, Outcome, Window, windows};
 use dynamo_sim_results::significantly_exceeds;
 use dynamo_sim_results::summary::SweepSummary;
@@ -11,6 +13,8 @@ use crate::outcome_tables::measure::{Measure, class_label};
 use crate::percentile::stat_label;
 use crate::scope_labels::describe_window;
 
+const MAX_RIVALS: usize = 3;
+
 /// Two groups, or two regions, that clearly differ in one setting and window.
 pub(crate) struct Gap<'a> {
     pub measure: Measure,
@@ -18,6 +22,8 @@ pub(crate) struct Gap<'a> {
     best: &'a Outcome,
     /// The values of `worst` and `best`.
     values: [f64; 2],
+    /// The peers of `worst` that are worst off in other settings.
+    rivals: BTreeSet<&'a str>,
 }
 
 /// Returns the widest gap in failures, or else in stale reads, medians or P99, among the settings that `is_shown`
@@ -37,8 +43,22 @@ pub(crate) fn widest_gap(sweep: &SweepSummary, is_shown: impl Fn(usize) -> bool)
     let tiers = [vec![Measure::FailedOperations], vec![Measure::Stale], latencies(Stat::P50), latencies(Stat::P99)];
     tiers.iter().find_map(|measures| {
         let gaps = peer_sets.iter().flat_map(|peers| measures.iter().flat_map(|measure| gaps(peers, *measure)));
-        // Of equal gaps, the first is kept.
-        gaps.reduce(|widest, gap| if gap.width() > widest.width() { gap } else { widest })
+        let mut by_setting: BTreeMap<_, Gap<'_>> = BTreeMap::new();
+        for gap in gaps {
+            let key = (gap.worst.setting, gap.is_between_regions());
+            // Of equal gaps, the first is kept.
+            if by_setting.get(&key).is_none_or(|widest| gap.width() > widest.width()) {
+                by_setting.insert(key, gap);
+            }
+        }
+        let worst = Vec::from_iter(by_setting.values().map(|gap| (gap.worst, gap.is_between_regions())));
+        let mut gap = by_setting.into_values().reduce(|a, b| if b.width() > a.width() { b } else { a })?;
+        for (other, is_region) in worst {
+            if is_region == gap.is_between_regions() && other.clients != gap.worst.clients {
+                gap.rivals.insert(&other.clients);
+            }
+        }
+        Some(gap)
     })
 }
 
@@ -59,10 +79,14 @@ fn gaps<'a>(peers: &[&'a Outcome], measure: Measure) -> Vec<Gap<'a>> {
         }
     };
     let clear = known.into_iter().filter(|(peer, value)| is_clear(peer, *value));
-    clear.map(|(worst, value)| Gap { measure, worst, best, values: [value, lowest] }).collect()
+    clear.map(|(worst, value)| Gap { measure, worst, best, values: [value, lowest], rivals: BTreeSet::new() }).collect()
 }
 
 impl Gap<'_> {
+    fn is_between_regions(&self) -> bool {
+        self.worst.clients.starts_with(REGION_PREFIX)
+    }
+
     fn width(&self) -> f64 {
         self.values[0] - self.values[1]
     }
@@ -82,8 +106,11 @@ impl Gap<'_> {
             phase => format!(" {}", describe_window(phase.key())),
         };
         let setting = sweep.setting_name(self.worst.setting);
+        let rivals = Vec::from_iter(self.rivals.iter().map(|name| format!("`{name}`")));
+        let rivals = truncated_list(rivals.iter().map(String::as_str), MAX_RIVALS);
+        let elsewhere = if self.rivals.is_empty() { String::new() } else { format!(" In other settings: {rivals}.") };
         format!(
-            "Worst off is `{}`, with {setting}: {worst}{when}, against {best} for `{}`.",
+            "Worst off is `{}`, with {setting}: {worst}{when}, against {best} for `{}`.{elsewhere}",
             self.worst.clients, self.best.clients
         )
     }

@@ -181,6 +181,11 @@ fn describe_range(measure: Measure, values: &[f64]) -> Option<String> {
 /// Returns notes on what the drawn `curves` lack.
 pub(super) fn notes(settings: &Settings, curves: &[Curve]) -> Vec<String> {
     let mut notes = latency_notes(settings, curves);
+    if do_failed_writes_explain_sync(&settings.files.values)
+        && settings.columns.others.iter().any(|column| column.is_about_recovery())
+    {
+        notes.push("Recovery is in the sweep's table, but not drawn: failed writes leave less to sync.".into());
+    }
     if curves.iter().any(|curve| matches!(curve.quantity.metric(), Some(Metric::SyncTime | Metric::SyncKeysBehind))) {
         notes.extend(unequal_runs_note(&settings.files.values).map(|note| uppercase_first(note) + "."));
     }
@@ -197,9 +202,14 @@ fn table_cells(settings: &Settings, measure: Measure, window: Window) -> Vec<Cel
 }
 
 /// Returns whether a measure differs between any two `rows`. One that differs only between the phases is drawn too,
-/// because it shows what no setting cures.
+/// because it shows what no setting cures, and so is one that only some settings have.
 fn is_drawn(settings: &Settings, measure: Measure, rows: &[&Outcome]) -> bool {
+    let is_partly_missing = |window: &Window| {
+        let rows = in_window(rows, *window);
+        (1..rows.len()).contains(&values(measure, &rows).len())
+    };
     match measure.latency() {
+        _ if settings.columns.windows.iter().any(is_partly_missing) => true,
         // A small change of a maximum between the phases follows from chance and from their lengths.
         Some((_, Stat::Max)) => {
             settings.columns.windows.iter().any(|window| differs(measure, &in_window(rows, *window)))

@@ -55,7 +55,9 @@ impl<'a> PanelGrid<'a> {
 
     /// Returns the panel of a curve. Adds it, with its row and its axis, if it is new.
     fn panel(&mut self, curve: &Curve) -> &mut Facet {
-        let title = self.row_title(curve.window);
+        // The label of a named metric has its own window.
+        let has_own_window = curve.window == Window::Whole && curve.quantity.narrow.window.is_some();
+        let title = if has_own_window { String::new() } else { self.row_title(curve.window) };
         let new_axis = axis(&curve.axis_label, Scale::Linear, curve.quantity.axis().form);
         let y_axis_index = find_or_push(&mut self.axes, |axis| axis.label == curve.axis_label, || new_axis);
         let new_row = PanelRow { title: title.clone(), panels: Vec::new() };

@@ -34,6 +34,7 @@ const OBSERVER_MODES: [&str; 3] = ["judged", "measured", "no"];
 fn simulate(config: &RunConfig, mode: &str) -> RunOutcome {
     let mut recorder = Recorder::new(config);
     let mut judge = Checker::new(config, CheckerOptions::default());
+    judge.restrict_to([]);
     let mut observers: Vec<&mut dyn Observer> = match mode {
         "judged" => vec![&mut recorder, &mut judge],
         "measured" => vec![&mut recorder],

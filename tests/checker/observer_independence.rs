@@ -61,6 +61,41 @@ fn online_checker_neither_changes_run_nor_depends_on_observers() {
     assert!(violated > 30, "crashes that lose disks break something: {violated}");
 }
 
+/// Most of the keys are only read, so their initial values matter when a disk is lost.
+#[test]
+fn restricted_checker_has_the_same_metrics_and_verdicts() {
+    let stores = ["null", "cassandra-4.1", "riak-3"];
+    let (mut violated, mut lost_initial_values) = (0, 0);
+    for seed in 0..Property::ALL.len() {
+        let set = [
+            ("store", stores[seed % 3]),
+            ("clients.users.keys.uniform.count", ["6", "300"][seed % 2]),
+            ("chaos.crash.disk.lost", ["0", "1", "1", "9", "9"][seed % 5]),
+            ("cluster.replication", [r#"{"n":1,"r":1,"w":1}"#, r#"{"n":3,"r":1,"w":1}"#][usize::from(seed % 4 > 1)]),
+            ("cluster.hints", "null"),
+            ("cluster.anti_entropy", "null"),
+        ];
+        let config = crate::common::config(CHAOS, &set, seed as u64);
+        let [mut whole, mut without, mut restricted] = [(); 3].map(|()| Checker::new(&config, Default::default()));
+        without.restrict_to([]);
+        let property = Property::ALL[seed];
+        restricted.restrict_to([property, Property::MonotonicReads]);
+        cluster::run(&config, &mut [&mut whole, &mut without, &mut restricted]);
+
+        let [whole, without, restricted] = [whole, without, restricted].map(Checker::finish);
+        for (violations, metrics) in [&without, &restricted] {
+            assert_eq!(format!("{metrics:?}"), format!("{:?}", whole.1), "seed {seed}");
+            assert_eq!(violations.opportunities(), whole.0.opportunities(), "seed {seed}");
+        }
+        for property in [property, Property::MonotonicReads] {
+            assert_eq!(restricted.0.of(property), whole.0.of(property), "seed {seed}");
+            violated += usize::from(whole.0.of(property).is_some());
+        }
+        lost_initial_values += whole.1.lost_initial_values.unwrap_or(0);
+    }
+    assert!(violated > 0 && lost_initial_values > 0, "{violated}, {lost_initial_values}");
+}
+
 /// An independent oracle that keeps every version of a run, and counts the acknowledged writes lost at the end.
 #[derive(Default)]
 struct FullHistoryOracle {

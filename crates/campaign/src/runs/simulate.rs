@@ -246,6 +246,7 @@ impl<'a> MeasurementPlan<'a> {
             widening: self.scalar_queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
         let mut judge = Checker::new(config, wants);
+        judge.restrict_to(self.checks.properties.iter().copied());
         for property in &self.checks.properties {
             judge.remember_for_property(*property);
         }

@@ -12,6 +12,11 @@ use crate::version::Version;
 use smallvec::SmallVec;
 
 impl Checker<'_> {
+    #[inline(always)]
+    pub(super) fn checks_reachability(&self) -> bool {
+        self.is_requested(Property::AvailableWhenReachable) && self.fault_state.has_active_faults()
+    }
+
     /// Runs the checks for a coordinator's `ok` response.
     pub(super) fn on_ok_response(
         &mut self,
@@ -21,7 +26,7 @@ impl Checker<'_> {
         version: Option<&Version>,
         disks: DiskView<'_>,
     ) {
-        if self.fault_state.has_active_faults()
+        if self.checks_reachability()
             && let Some(in_flight) = self.sessions.in_flight.get(op.session(), op).copied()
         {
             self.check_quorum_was_reachable(in_flight.started_at, (coordinator, op), key, (profile, version.is_some()));
@@ -70,12 +75,15 @@ impl Checker<'_> {
         profile: QuorumSettingsId,
         disks: DiskView<'_>,
     ) {
+        if self.config.node.profiles[usize::from(profile.0)].copies_at_ack() == 0 {
+            return self.flag_if_never_stored(key, version);
+        }
+        if !self.is_requested(Property::AcksAreHonest) {
+            return;
+        }
         let strict = self.is_strict(profile);
         let only_owners = self.only_owners_count(profile);
         let profile = self.config.node.profiles[usize::from(profile.0)];
-        if profile.copies_at_ack() == 0 {
-            return self.flag_if_never_stored(key, version);
-        }
         let Some(write) = self.truth.key_mut(key).find(version) else { return };
         let owners = if only_owners { self.replicas.owners(key) } else { &[] };
         let counts_towards_quorum = |holder: &NodeId| !only_owners || owners.contains(holder);

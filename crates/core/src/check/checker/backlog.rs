@@ -8,6 +8,7 @@
 
 use super::Checker;
 use super::replica_state::DiskView;
+use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspector, NodeInspector};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::prefetch::{PREFETCH_MIN_KEYS, prefetch_entry};
@@ -199,7 +200,9 @@ impl Checker<'_> {
                 }
                 DeferredEvent::Coordinated { node, op, key, version, context } => {
                     self.on_coordinated(node, (op, key), &version, &context);
-                    self.check_truncation_drops_oldest(node, key, &version);
+                    if self.is_requested(Property::TruncationDropsOldest) {
+                        self.check_truncation_drops_oldest(node, key, &version);
+                    }
                 }
                 DeferredEvent::Applied { node, key, version, by, stored, key_count } => {
                     self.on_applied((node, key), (&version, by), &stored, disks);

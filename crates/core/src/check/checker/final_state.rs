@@ -66,6 +66,7 @@ impl Checker<'_> {
     pub(super) fn check_final_state(&mut self, ending: &FinalState<'_>) {
         let FinalState { nodes, up, .. } = *ending;
         debug_assert!(!self.has_stale_vulnerable_write(nodes), "a durable write is still tracked as vulnerable");
+        self.track_least_replicated_read_only_key();
         // Unwritten keys need only the replica equality check.
         self.replicas.reload_from_nodes(nodes, &self.truth.keys);
         self.violations.backlog = ending.backlog.or(self.were_clients_late().then_some(BacklogKind::Clients));
@@ -82,12 +83,16 @@ impl Checker<'_> {
         }
         self.opportunities.record_totals(&totals);
         self.check_hints(nodes, &totals);
-        self.check_trees(nodes);
+        if self.is_requested(Property::TreesAgree) {
+            self.check_trees(nodes);
+        }
         if let Some(placement) = ending.placement {
             self.check_members(nodes, up, placement);
             self.check_waiting_hints(nodes, up, placement);
             self.check_replicas(ending, placement);
-            self.check_newest_survives(nodes, up, placement);
+            if self.is_requested(Property::NewestWriteWins) {
+                self.check_newest_survives(nodes, up, placement);
+            }
         }
         self.check_for_lost_writes(ending);
         self.sessions.removed_items.count_final_resurrections(&|key| self.replicas.reconciled(key, self.scheme));

@@ -35,6 +35,7 @@ mod ring_forks;
 mod session_history;
 mod sessions;
 mod short_rings;
+mod shortcuts;
 mod stranded;
 mod views;
 mod violations;
@@ -83,6 +84,7 @@ use replica_state::{DiskView, ReplicaTracker};
 use replicas::Divergence;
 use responses::ReplicaResponses;
 use sessions::Sessions;
+use shortcuts::Shortcuts;
 use views::KnownViews;
 pub use violations::Violations;
 use vulnerable::{DurabilityChange, VulnerabilityTracker};
@@ -160,6 +162,7 @@ pub struct Checker<'a> {
     /// Keys already registered with `linear` and `widening_tracker`.
     has_history: KeyMap<()>,
     wants: CheckerOptions,
+    shortcuts: Shortcuts,
 }
 
 impl<'a> Checker<'a> {
@@ -201,6 +204,7 @@ impl<'a> Checker<'a> {
             widening_tracker: wants.widening.then(WideningTracker::default),
             has_history: KeyMap::default(),
             wants,
+            shortcuts: Shortcuts::NONE,
         }
     }
 
@@ -280,7 +284,7 @@ impl<'a> Checker<'a> {
                 });
             }
             NodeEvent::Answered { op, attempt, key, outcome: Outcome::Ok, ref version, profile } => {
-                if version.is_some() || self.fault_state.has_active_faults() {
+                if version.is_some() || self.checks_reachability() {
                     self.defer(move || DeferredEvent::RespondedOk {
                         node,
                         op,
@@ -304,6 +308,7 @@ impl<'a> Checker<'a> {
                     key_count,
                 });
             }
+            NodeEvent::RepairSent { .. } if !self.is_requested(Property::ReadRepairIsSound) => {}
             NodeEvent::RepairSent { key, ref version, .. } => {
                 self.defer(move || DeferredEvent::RepairSent { node, key, version: version.clone() })
             }
@@ -456,7 +461,10 @@ impl<'a> Checker<'a> {
                 self.check_view_monotonic(node, nodes);
                 self.on_process_state_changed(node, (true, false), nodes);
             }
-            Observation::DataLost { node, crash, nodes } => self.on_data_lost(node, crash, nodes),
+            Observation::DataLost { node, crash, nodes } => {
+                self.track_read_only_keys();
+                self.on_data_lost(node, crash, nodes)
+            }
             Observation::Bucket { .. } => self.metrics.divergent_by_bucket.push(self.divergence.divergent_keys),
             Observation::Over(ending) => self.check_final_state(ending),
             Observation::WindowOpens { .. } | Observation::WindowCloses { .. } | Observation::SeriesBoundary { .. } => {

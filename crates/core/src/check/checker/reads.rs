@@ -18,7 +18,7 @@ impl Checker<'_> {
     pub(super) fn on_read_ended(&mut self, completed: &CompletedOp, read: &Siblings) {
         let turn = self.close_operation(completed, OpKind::Get).map_or(Turn::default(), |in_flight| in_flight.turn);
         self.sessions.last_read_turn = turn;
-        if completed.outcome != Outcome::Ok {
+        if completed.outcome != Outcome::Ok || self.try_record_initial_read(completed, read, turn) {
             return;
         }
         let key = completed.key;

@@ -211,7 +211,8 @@ impl Checker<'_> {
         let scheme = self.scheme;
         let is_stored = stored.iter().any(|sibling| sibling.same(version));
         let is_replaced = |old: &Version| is_stored && covers(version, old, scheme) || any_covers(stored, old, scheme);
-        if let Some(lost) = difference_by_ptr(&before, stored).find(|old| !is_replaced(old))
+        if self.is_requested(Property::ReplicasNeverGoBack)
+            && let Some(lost) = difference_by_ptr(&before, stored).find(|old| !is_replaced(old))
             && !(stored.is_empty() && self.deletes_are_forgotten)
         {
             let node = self.node_name(node);
@@ -251,7 +252,9 @@ impl Checker<'_> {
                 }
             }
         }
-        if stored.len() > 1 {
+        if stored.len() > 1
+            && (self.is_requested(Property::SiblingsBounded) || self.is_requested(Property::TombstonesWin))
+        {
             self.check_siblings(node, key, stored);
         }
         self.record_newest(key, version);

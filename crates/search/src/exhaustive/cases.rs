@@ -79,14 +79,19 @@ impl CaseBuilder<'_> {
         let mut seen = BTreeSet::new();
         let mut key_count = 0;
         let roles: Vec<_> = all_clients.iter().flat_map(Clients::roles).collect();
+        // There are many more pairs of keys and clients than cases, so nothing else is computed for each pair.
+        let mut combinations = Vec::new();
+        for clients in all_clients {
+            let role_indices = clients.roles().map(|role| roles.iter().position(|other| other.group == role.group));
+            let pairing = (clients.other_writer.is_some(), clients.other_reader.is_some());
+            combinations.push((clients, (role_indices, pairing), self.node_signatures(std::slice::from_ref(clients))));
+        }
         for key in self.distinct_keys(all_clients)? {
             let previous_len = cases.len();
-            for clients in all_clients {
-                let case = self.build_case(&key, clients)?;
-                let role_indices = clients.roles().map(|role| roles.iter().position(|other| other.group == role.group));
-                let pairing = (clients.other_writer.is_some(), clients.other_reader.is_some());
-                if seen.insert((role_indices, pairing, self.case_signature(&key, &case))) {
-                    cases.push(case);
+            for (clients, identity, signatures) in &combinations {
+                let nodes = self.participating_nodes(&key, clients, signatures)?;
+                if seen.insert((*identity, self.case_signature(&key, &nodes, clients, signatures))) {
+                    cases.push(self.build_case(&key, nodes, clients, signatures));
                 }
             }
             key_count += usize::from(cases.len() > previous_len);
@@ -98,11 +103,15 @@ impl CaseBuilder<'_> {
         Ok((cases, false))
     }
 
-    fn node_signature(&self, node: NodeId, clients: &[Clients]) -> NodeSignature {
-        let roles = clients.iter().flat_map(Clients::roles);
-        let contacts =
-            roles.fold(0, |code: u64, role| code.wrapping_mul(3) + u64::from(role.contacts.contains(&node.index())));
-        (self.config.network.nodes[node.index()].region, self.faults.for_node(node), contacts)
+    /// Returns the signature of each node.
+    fn node_signatures(&self, clients: &[Clients]) -> Vec<NodeSignature> {
+        let signature = |node: NodeId| {
+            let roles = clients.iter().flat_map(Clients::roles);
+            let contacts = roles
+                .fold(0, |code: u64, role| code.wrapping_mul(3) + u64::from(role.contacts.contains(&node.index())));
+            (self.config.network.nodes[node.index()].region, self.faults.for_node(node), contacts)
+        };
+        (0..self.config.node_names.len() as u32).map(NodeId).map(signature).collect()
     }
 
     /// Returns one key for each distinct sequence of node signatures in a preference list.
@@ -116,8 +125,7 @@ impl CaseBuilder<'_> {
         let layout = self.config.layout();
         let ring = layout.initial_ring(members);
         let joined = self.joiner.map(|joiner| layout.after_join(&ring, joiner));
-        let signatures: Vec<_> =
-            (0..self.config.node_names.len() as u32).map(|node| self.node_signature(NodeId(node), clients)).collect();
+        let signatures = self.node_signatures(clients);
         let mut keys = Vec::new();
         let mut seen = BTreeSet::new();
         for segment in (0..ring.segments()).map(SegmentId) {
@@ -158,11 +166,17 @@ impl CaseBuilder<'_> {
             && clients.roles().iter().all(|role| !role.is_sticky() && role.group.n.is_none())
     }
 
-    fn build_case(&self, key: &KeyPlacement, clients: &Clients) -> Result<SearchCase, InputError> {
+    /// Returns the owners, the stand-ins, one node of each other kind, and the joiner.
+    fn participating_nodes(
+        &self,
+        key: &KeyPlacement,
+        clients: &Clients,
+        signatures: &[NodeSignature],
+    ) -> Result<Vec<NodeId>, InputError> {
         let default_quorum = self.spec.cluster.replication.quorum;
         let is_sloppy =
             clients.roles().iter().any(|role| role.group.quorum.unwrap_or(default_quorum) == Quorum::Sloppy);
-        let signature = |node: &NodeId| self.node_signature(*node, std::slice::from_ref(clients));
+        let signature = |node: &NodeId| signatures[node.index()];
         let mut nodes: Vec<NodeId> = Vec::new();
         for owner in &key.owners {
             if !nodes.contains(owner) {
@@ -184,6 +198,18 @@ impl CaseBuilder<'_> {
                 "exhaustive search supports at most {MAX_PROBED_NODES} owners and stand-ins per key; lower `n`"
             )));
         }
+        Ok(nodes)
+    }
+
+    fn build_case(
+        &self,
+        key: &KeyPlacement,
+        nodes: Vec<NodeId>,
+        clients: &Clients,
+        signatures: &[NodeSignature],
+    ) -> SearchCase {
+        let signature = |node: &NodeId| signatures[node.index()];
+        let owners = key.count_owners(&nodes);
         // Nodes learn of a join in a particular order, which breaks the symmetry.
         let are_symmetric = self.are_owners_symmetric(clients) && self.joiner.is_none();
         let mut participants = Vec::new();
@@ -207,12 +233,18 @@ impl CaseBuilder<'_> {
         });
 
         let joiner = self.joiner.map(|_| nodes.len() - 1);
-        Ok(SearchCase { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts })
+        SearchCase { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts }
     }
 
-    fn case_signature(&self, key: &KeyPlacement, case: &SearchCase) -> CaseSignature {
-        let signature = |node: &NodeId| self.node_signature(*node, std::slice::from_ref(&case.clients));
-        let (owners, others) = case.nodes.split_at(case.owners().len());
+    fn case_signature(
+        &self,
+        key: &KeyPlacement,
+        nodes: &[NodeId],
+        clients: &Clients,
+        signatures: &[NodeSignature],
+    ) -> CaseSignature {
+        let signature = |node: &NodeId| signatures[node.index()];
+        let (owners, others) = nodes.split_at(key.count_owners(nodes));
         let mut regions = vec![(Vec::new(), Vec::new()); self.config.network.regions.max(1) as usize];
         for node in owners {
             let (region, faults, contacts) = signature(node);
@@ -225,8 +257,9 @@ impl CaseBuilder<'_> {
             members.push((faults, contacts));
         }
 
+        let are_symmetric = self.are_owners_symmetric(clients);
         for (region_owners, members) in &mut regions {
-            if self.are_owners_symmetric(&case.clients) {
+            if are_symmetric {
                 region_owners.sort();
             }
             members.sort();
@@ -237,6 +270,11 @@ impl CaseBuilder<'_> {
 }
 
 impl KeyPlacement {
+    /// Returns the number of owners at the start of `nodes`.
+    fn count_owners(&self, nodes: &[NodeId]) -> usize {
+        nodes.partition_point(|node| self.owners.contains(node))
+    }
+
     fn replica_count(&self, node: NodeId) -> usize {
         self.owners.iter().filter(|owner| **owner == node).count()
     }

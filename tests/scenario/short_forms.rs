@@ -191,3 +191,23 @@ fn words_of_the_readme_expand_to_their_fields() {
     let both = scenario(&json!({ "hints": "on", "hinted_handoff": "off" }), &none).to_string();
     crate::common::folder(&[("a.json", &both)]).assert_refused("validate a.json", 2, "hinted_handoff");
 }
+
+#[test]
+fn words_of_the_readme_work_in_overrides_and_axes() {
+    let file = r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 4 }, "clients": [{ "rate": "50/s" }] }"#;
+    let folder = crate::common::folder(&[("a.json", file)]);
+    let expanded = |set: &str| folder.run_ok(&format!("validate a.json --expand --set cluster.{set}"));
+    for [short, full] in [
+        ["hinted_handoff=off", "hints=off"],
+        ["hinted_handoff.ttl=1s", "hints.ttl=1s"],
+        ["vnodes=16", "ring.random_tokens.per_node=16"],
+        ["vector_clocks=off", "versioning=last_write_wins"],
+    ] {
+        assert_eq!(expanded(short), expanded(full));
+    }
+    let digests = |axis: &str, out: &str| {
+        folder.run_ok(&format!("sweep a.json --seeds 1 --axis cluster.{axis}=2,16 -o {out}"));
+        Vec::from_iter(folder.table(&format!("{out}/runs.csv")).iter().map(|run| run["digest"].clone()))
+    };
+    assert_eq!(digests("vnodes", "short"), digests("ring.random_tokens.per_node", "full"));
+}

@@ -67,7 +67,7 @@ fn schema_defaults(dir: &Folder) -> [Vec<(String, Json)>; 2] {
     );
     // Without it, the added cool-down runs to its end. That changes the digest, but can only test more.
     defaults.retain(|(path, _)| path != "measure.until_settled");
-    // `--set` takes the full form, `cluster.hints`.
+    // This short form repeats `cluster.hints`, which a drawn file may have set already.
     defaults.retain(|(path, _)| !path.starts_with("cluster.hinted_handoff"));
     // A weight's default applies only once the object is given.
     defaults.retain(|(path, _)| !path.starts_with("chaos.crash.disk."));

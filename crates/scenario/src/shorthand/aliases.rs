@@ -41,6 +41,13 @@ pub(super) fn replace(shapes: &SchemaCursor<'_>, node: &mut Node) {
     }
 }
 
+/// Returns the field and the value that a path's `segment` stands for, if it is an alias in the type that `shapes`
+/// describes. `value` is null unless the segment is the last.
+pub(super) fn in_path(shapes: &SchemaCursor<'_>, segment: &str, value: &Node) -> Option<(&'static str, Node)> {
+    let (.., field) = ALIASES.iter().find(|(object, alias, _)| *alias == segment && shapes.is_type(object))?;
+    Some((field, value_for(field, value)?))
+}
+
 /// Replaces an alias that is written as a bare word, alone or in a list.
 fn replace_word(node: &mut Node, alias: &str, field: &str) {
     match &mut node.value {

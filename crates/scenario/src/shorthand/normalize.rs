@@ -7,7 +7,7 @@ use dynamo_sim_data::quantity;
 use dynamo_sim_data::quantity::ParseContext;
 use serde_json::Value as Json;
 
-use super::short_forms;
+use super::{aliases, short_forms};
 use crate::syntax::json::{Entry, Node, Origin, Value};
 use crate::syntax::schema_cursor::SchemaCursor;
 
@@ -22,8 +22,14 @@ pub(crate) fn normalize_at(path: &str, value: &mut Node, schema: &Json) -> Strin
     let mut shapes = SchemaCursor::new(schema, [schema]);
     let path = short_forms::expand_path(path);
     let mut segments = Vec::new();
-    for segment in path.split('.') {
-        let segment = shapes.field_name(segment).unwrap_or(segment);
+    let last = path.matches('.').count();
+    for (index, segment) in path.split('.').enumerate() {
+        let mut segment = shapes.field_name(segment).unwrap_or(segment);
+        let mut no_value = Node::new(Value::Null, Origin::Nowhere);
+        let own_value = if index == last { &mut *value } else { &mut no_value };
+        if let Some((field, converted)) = aliases::in_path(&shapes, segment, own_value) {
+            (segment, *own_value) = (field, converted);
+        }
         shapes = shapes.descend(segment);
         segments.push(segment);
     }

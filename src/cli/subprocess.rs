@@ -101,7 +101,7 @@ pub(super) fn termination_error(status: ExitStatus) -> CliError {
         _ if signals::is_stop_requested() => (EXIT_INTERRUPTED as u8, "interrupted".into()),
         (Some(SIGABRT), Some(bytes)) => {
             let limit = format!("stopped at the `ulimit` memory limit of {} MiB", bytes >> 20);
-            (EXIT_BAD_INPUT, memory::out_of_memory_message(&limit, "Raise that limit, lower -j"))
+            (EXIT_BAD_INPUT, memory::out_of_memory_message(&limit, "Raise that limit, lower -j if the command has it"))
         }
         (Some(SIGKILL), _) => {
             (EXIT_BAD_INPUT, "killed by the operating system, possibly for exceeding a memory or CPU time limit".into())

@@ -32,10 +32,18 @@ impl Table {
         let mut reader = csv::Reader::from_reader(text);
         let header = reader.headers().map_err(|error| Cause::Csv(error).at_line(path, 1))?;
         let header: Vec<String> = header.iter().map(String::from).collect();
-        let rows = reader.records().collect::<Result<Vec<_>, _>>().map_err(|error| {
-            let line = line(error.position());
-            Cause::Csv(error).at_line(path, line)
-        })?;
+        // The reader's records have spare capacity, which would nearly double the memory of a wide table.
+        let compact = |record: StringRecord| {
+            let mut copy = StringRecord::with_capacity(record.as_slice().len(), record.len());
+            copy.extend(&record);
+            copy.set_position(record.position().cloned());
+            copy
+        };
+        let rows =
+            reader.records().map(|record| record.map(compact)).collect::<Result<Vec<_>, _>>().map_err(|error| {
+                let line = line(error.position());
+                Cause::Csv(error).at_line(path, line)
+            })?;
         for row in &rows {
             for (column, cell) in header.iter().zip(row) {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {

@@ -104,7 +104,8 @@ impl<'a> MetricReader<'a> {
         Rc::clone(cells)
     }
 
-    fn read_column(&self, column: &str, window: &str) -> Rc<[Cell]> {
+    /// Like [`column`](Self::column), but does not keep the cells.
+    pub fn read_column(&self, column: &str, window: &str) -> Rc<[Cell]> {
         let ResultFiles::Sweep(sweep) = self.files else { return Rc::default() };
         let indices = ColumnIndices::new(if window == WHOLE_RUN { &sweep.settings } else { &sweep.windows }, column);
         let cells = self.rows.iter().map(|rows| match rows.iter().find(|(name, _)| *name == window) {

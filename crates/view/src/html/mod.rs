@@ -4,7 +4,6 @@
 //! The content security policy forbids loading any resource.
 
 use dynamo_sim_plot::escaped;
-use serde_json::Value as Json;
 
 const DOCUMENT: &str = include_str!("document.html");
 /// The style sheet that all pages share.
@@ -18,8 +17,8 @@ pub(super) struct Page<'a> {
     pub style: &'a str,
     /// The markup of the body, in which all text from users must already be escaped.
     pub body: String,
-    /// The value that the scripts see as `DATA`.
-    pub data: &'a Json,
+    /// The JSON text that the scripts see as `DATA`.
+    pub data: String,
     /// The page's scripts, in dependency order.
     pub scripts: &'a [&'a str],
 }
@@ -31,7 +30,7 @@ impl Page<'_> {
             ("title", escaped(self.title)),
             ("style", [STYLE, self.style].concat()),
             ("body", self.body),
-            ("data", escape_for_script(&self.data.to_string())),
+            ("data", escape_for_script(&self.data)),
             ("script", [SCRIPT, &self.scripts.concat()].concat()),
         ];
         fill_template(DOCUMENT, &parts)
@@ -86,7 +85,7 @@ mod tests {
     fn embedded_text_cannot_close_its_element() {
         let text = escape_for_script(&serde_json::json!({ "about": "</script><!-- <script>" }).to_string());
         assert!(!text.contains('<'), "{text}");
-        let parsed: Json = serde_json::from_str(&text).expect("it is still JSON");
+        let parsed: serde_json::Value = serde_json::from_str(&text).expect("it is still JSON");
         assert_eq!(parsed["about"], "</script><!-- <script>");
         assert_eq!(escaped("<b title=\"x\">&"), "&lt;b title=&quot;x&quot;&gt;&amp;");
     }

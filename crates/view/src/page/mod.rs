@@ -36,7 +36,7 @@ pub fn render_report(
     playback: Option<&str>,
 ) -> Result<String, StoredError> {
     let mut data = data::page_data(results)?;
-    numbers::add_cells(&mut data, results);
+    let entries = numbers::add_cells(&mut data, results);
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
     data["omissions"] = results
@@ -56,7 +56,7 @@ pub fn render_report(
     };
     data["figures_lead"] = (!leading.is_empty()).into();
     let body = fill_template(BODY, &[("marks", marks()), ("figures", figures_html)]);
-    Ok(Page { title: &title, style: STYLE, body, data: &data, scripts: &SCRIPTS }.render())
+    Ok(Page { title: &title, style: STYLE, body, data: entries.encode_with(data), scripts: &SCRIPTS }.render())
 }
 
 /// Renders a figure as HTML, with its title and notes.

@@ -20,17 +20,40 @@ use crate::percentile::{Percentile, WITH_FAILURES};
 
 const PERCENTILE_DIGITS: [&str; 3] = ["50", "99", "999"];
 
-/// Adds the cells of `results` to the page data.
-pub(super) fn add_cells(data: &mut Json, results: &Results) {
+/// The cells of each metric, as JSON text. A large sweep has millions, and as values they take ten times the memory.
+#[derive(Default)]
+pub(super) struct EncodedEntries(Map<String, Json>);
+
+impl EncodedEntries {
+    fn extend(&mut self, entries: impl IntoIterator<Item = (String, Json)>) {
+        self.0.extend(entries.into_iter().map(|(name, entry)| (name, entry.to_string().into())));
+    }
+
+    /// Encodes the object `data`, with the entries as its field `numbers`.
+    pub(super) fn encode_with(self, data: Json) -> String {
+        let mut text = data.to_string();
+        text.pop();
+        text += ",\"numbers\":{";
+        for (index, (name, entry)) in self.0.into_iter().enumerate() {
+            let separator = if index == 0 { "" } else { "," };
+            text += &format!("{separator}{}:{}", Json::from(name), entry.as_str().unwrap_or_default());
+        }
+        text + "}}"
+    }
+}
+
+/// Adds the cells of `results` to the page data, except for those of the returned metrics.
+pub(super) fn add_cells(data: &mut Json, results: &Results) -> EncodedEntries {
     let numbers = MetricReader::new(results.into());
+    let mut entries = EncodedEntries::default();
     let columns = match results {
         Results::Run(run) => {
-            data["numbers"] = run_latencies(run, &numbers).into();
+            entries.extend(run_latencies(run, &numbers));
             data["percentiles"] = OPERATIONS.into_iter().map(|op| (op, run_percentiles(run, op))).collect();
             &run.values.columns
         }
         Results::Sweep(sweep) => {
-            add_sweep(data, sweep, &numbers);
+            add_sweep(data, &mut entries, sweep, &numbers);
             &sweep.values.columns
         }
     };
@@ -39,6 +62,7 @@ pub(super) fn add_cells(data: &mut Json, results: &Results) {
         .filter(|column| column.asked && (!column.is_hidden || column.is_zero()))
         .map(|column| requested_entry(column, numbers.files))
         .collect();
+    entries
 }
 
 /// Encodes a cell as JSON. A value without remarks becomes just `[value]` or `[value, low, high]`, because a large
@@ -148,7 +172,7 @@ fn run_column_name(percentile: Percentile) -> String {
     percentile.column_name().replace(POOLED_PREFIX, "")
 }
 
-fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
+fn add_sweep(data: &mut Json, entries: &mut EncodedEntries, sweep: &SweepFiles, numbers: &MetricReader) {
     let files = numbers.files;
     let settings = &sweep.values.settings;
     let mut names = numbers.column_names();
@@ -158,16 +182,15 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
     let shown = shown_queries(sweep, &names);
     let differences = numbers.differences();
     numbers.preload(shown.iter().cloned());
-    let mut entries = Map::new();
     for name in &names {
         let query = shown.iter().find(|query| query.metric.column() == *name);
         let cells = match query {
             Some(query) => (0..settings.len()).map(|setting| numbers.cell(query, setting)).collect(),
-            None => numbers.column(name, "all"),
+            None => numbers.read_column(name, "all"),
         };
         let mut json = metric_entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
         json["paired"] = json!(differences.consistent_with(name, &cells));
-        entries.insert(name.clone(), json);
+        entries.extend([(name.clone(), json)]);
     }
     entries.extend(harm_entries(sweep, numbers));
 
@@ -192,7 +215,7 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
             // The result files have paired differences only for whole-run latencies that include failed operations.
             let is_paired = window == "all" && (with_failures || !files.has_failures());
             json["paired"] = json!(if is_paired { differences.consistent_with(&name, &cells) } else { Vec::new() });
-            entries.insert(key, json);
+            entries.extend([(key, json)]);
         }
     }
 
@@ -200,7 +223,6 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &MetricReader) {
     data["counts"] = json!(numbers.totals(|name| {
         name.starts_with("lost.") && name != "lost.fraction" || name.starts_with("ops.failures.") || name == "ops.count"
     }));
-    data["numbers"] = entries.into();
     data["metrics"] = json!(names);
     data["latency_windows"] = json!(windows);
     data["has_faults"] = (0..settings.len()).any(|index| numbers.windows(index).any(|name| name == "during")).into();

@@ -139,7 +139,7 @@ impl PlaybackPage<'_> {
             [seed] => format!("{} – seed {seed}", self.name),
             seeds => format!("{} – {} seeds", self.name, seeds.len()),
         };
-        Page { title: &title, style: STYLE, body: BODY.into(), data: &data, scripts: &SCRIPTS }.render()
+        Page { title: &title, style: STYLE, body: BODY.into(), data: data.to_string(), scripts: &SCRIPTS }.render()
     }
 }
 

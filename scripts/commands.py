@@ -34,7 +34,12 @@ LIBRARY_CALL = """
 import sys
 import dynamo_sim as ds
 call, file, seeds = sys.argv[1:]
-print(ds.run(file) if call == "run" else getattr(ds, call)(file, seeds=int(seeds), jobs=1))
+if call == "table":
+    print(ds.run(file).table)
+elif call == "metric":
+    print(ds.run(file, metrics={"size": lambda operations: len(operations)}))
+else:
+    print(ds.run(file) if call == "run" else getattr(ds, call)(file, seeds=int(seeds), jobs=1))
 """
 
 
@@ -105,6 +110,22 @@ def script(draw: random.Random, count: int) -> Iterator[dict[str, object]]:
         yield {"at": f"{index * 10}ms", "client": f"c{index % 5}", **action}
 
 
+def spread(draw: random.Random, groups: int, regions: int) -> dict[str, object]:
+    """Returns client groups that share one load across regions of three nodes, with a crash."""
+    names = [f"r{index}" for index in range(regions)]
+    group = {"rate": f"{2000 / groups}/s", "keys": draw.randrange(100, 300), "mix": {"get": 4, "update": 1}}
+    return {
+        "version": 2,
+        "duration": "1s",
+        "cluster": {"nodes": 3 * regions, "regions": names},
+        "network": {"between_regions": f"{draw.randrange(10, 20)}ms"},
+        "clients": [
+            {"name": f"g{index}", "location": f"region:{names[index % regions]}", **group} for index in range(groups)
+        ],
+        "script": [{"at": "300ms", "for": "300ms", "crash": "n2"}],
+    }
+
+
 def register_history(draw: random.Random, count: int) -> Iterator[str]:
     """Yields a linearizable history in EDN, in which each read overlaps a write."""
     for value in range(1, count // 2):
@@ -144,6 +165,8 @@ def write_inputs(directory: Path, seed: int, size: int) -> None:
     axes = [{"name": name, "path": name, "values": [1, 2]} for name in "rw"]
     write_times = [f"{300 + 50 * step}us" for step in range(2 * size)]
     write_axis = {"name": "write", "path": "cluster.storage.write", "values": write_times}
+    client_delays = [f"{100 + 10 * step}us" for step in range(10 * size)]
+    delay_axis = {"name": "delay", "path": "network.client", "values": client_delays}
     failures = {"disk": {"afr": 0.03, "replaced_after": "8h"}, "data": "10TB"}
     wide = {"nodes": 12 * size, "regions": REGIONS}
     scenarios = {
@@ -157,6 +180,9 @@ def write_inputs(directory: Path, seed: int, size: int) -> None:
         "replayed": {**small, "duration": "1s", "clients": [{"arrival": {"trace": {"file": "requests.csv"}}}]},
         "plain": {**small, **delays, "duration": "1s", "clients": [{"rate": "100/s", "mix": {"write_then_read": 1}}]},
         "nines": {**small, "cluster": wide, "network": short["network"], "failures": failures},
+        "groups": spread(random.Random(seed), 20 * size, 2),
+        "regions": spread(random.Random(seed), 2 * size, 2 * size),
+        "grid": {**small, "duration": "50ms", "clients": [{"rate": "200/s"}], "sweep": {"axes": [*axes, delay_axis]}},
     }
     directory.mkdir(parents=True)
     for name, content in scenarios.items():
@@ -173,6 +199,9 @@ def stored_results(size: int) -> dict[str, str]:
         "one-run": "run long.json --history",
         "many-seeds": f"sweep seeds.json --seeds {size} -j 1",
         "many-settings": "sweep settings.json --seeds 2 -j 1",
+        "many-groups": "run groups.json",
+        "many-regions": "run regions.json",
+        "large-grid": "sweep grid.json --seeds 1 -j 1",
         "shard": "sweep settings.json --seeds 2 --shard 1/1 -j 1",
     }
 
@@ -186,6 +215,12 @@ def commands(size: int) -> Iterator[tuple[str, str]]:
     choose = "choose plain.json --axis r=1,2 --require 'get.latency.p50<100ms'"
     yield from formats("run", "run long.json -o out", RESULT_FORMATS)
     yield "run with a history", "run long.json --history -o out"
+    for name in ["groups", "regions"]:
+        yield f"run of {name}", f"run {name}.json -o out"
+        yield f"report of {name}", f"report many-{name} -o out/report.html"
+    yield "sweep of a grid", "sweep grid.json --seeds 1 -j 1 -o out"
+    yield "report of a grid", "report large-grid -o out/report.html"
+    yield "run with a threshold", "run long.json --show 'get.slower_than(50ms)' -o out"
     yield "run of a script", "run script.json -o out"
     yield "run of a trace", "run replayed.json -o out"
     yield from formats("sweep of seeds", f"sweep seeds.json --seeds {size} -j 1 -o out", RESULT_FORMATS)
@@ -226,6 +261,8 @@ def commands(size: int) -> Iterator[tuple[str, str]]:
         yield f"run from {interface}", f"{interface} run long.json 1"
         yield f"sweep from {interface}", f"{interface} sweep seeds.json {size}"
         yield f"check from {interface}", f"{interface} check short.json {2 * size}"
+    yield "table of groups from Python", "Python table groups.json 1"
+    yield "own metric from Python", "Python metric long.json 1"
 
 
 def execute(command: list[str], directory: Path) -> Cost:
@@ -236,7 +273,7 @@ def execute(command: list[str], directory: Path) -> Cost:
         log.seek(0)
         errors = log.read()
     if process.returncode not in VERDICTS or errors.startswith("Traceback"):
-        sys.exit(f"{shlex.join(command)} ended with status {process.returncode}:\n{errors}")
+        raise ChildProcessError(f"{shlex.join(command)} ended with status {process.returncode}:\n{errors}")
     bytes_per_unit = 1 if sys.platform == "darwin" else 1024
     return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss * bytes_per_unit / 1e6)
 
@@ -266,7 +303,14 @@ def print_table(sides: list[Side], only: str) -> None:
         if not re.search(only, name):
             continue
         sized = list(zip(SIZES, lines, strict=True))
-        costs = [cost for side in sides for size, (_, line) in sized if (cost := measure(side, size, line))]
+        costs = []
+        for side in sides:
+            try:
+                costs += [cost for size, (_, line) in sized if (cost := measure(side, size, line))]
+            except ChildProcessError as error:
+                if side is sides[0]:
+                    raise
+                print(f"OLD may lack this feature: {error}", file=sys.stderr)
         if not costs:
             continue
         small, large, *old = costs

@@ -218,6 +218,9 @@ groups
 tenfold script 400 scripted_operations run --quiet --force --out $work/script
 each crashes fault 20000 validate benches/cost/many-crashes.json
 each idle day 30 run benches/cost/idle.json --quiet --out $work/idle
+each busy run 1 run benches/cost/busy.json --set duration=1s --quiet --out $work/busy
+each passing seed 20 check benches/passing.json --seeds 20 --jobs 1
+each regions search 1 check benches/cost/five-regions.json --exhaustive --faults 1 --budget 100 --jobs 1
 each power seed 60 check benches/power.json --seeds 60 --jobs 1
 each story seed 60 check benches/five-scripted.json --as-is --seeds 60 --jobs 1 --set settle=5s
 each stories story 1000 check tests/data/check/stories/regions.json --exhaustive --faults 1 --budget 1000 --jobs 1
@@ -237,5 +240,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     if (verdict != "held") over = over sprintf("more than 3 %% above its figure: %s %s %s, %s against %s\n", $1, $2, $3, $4, old)
   }
   # Last, since the end of a log may be all that is shown.
-  END { printf "%s", over; exit held < 35 }' "$known" "$work/now"
+  END { printf "%s", over; exit held < 38 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

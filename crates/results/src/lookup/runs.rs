@@ -80,6 +80,8 @@ impl MetricReader<'_> {
             .into(),
         };
         let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
+        // Parsing a metric's name costs more than the rest of a row, and each group repeats the names.
+        let mut metrics = BTreeMap::new();
         self.for_each_csv_row(TidyTable::Slices.file_name(), &mut |cells| {
             let &[seed, window, group, region, nodes, step, metric, _, value, ref lower_bound @ ..] =
                 cells.get(seed_column..)?
@@ -87,7 +89,11 @@ impl MetricReader<'_> {
                 return None;
             };
             let row = rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?;
-            let Some(query) = parse_query(metric, [window, group, region, nodes, step]) else { return Some(()) };
+            if !metrics.contains_key(metric) {
+                metrics.insert(metric.to_string(), Metric::from_path(metric));
+            }
+            let Some(metric) = metrics[metric].clone() else { return Some(()) };
+            let query = Query { metric, narrow: parse_filter([window, group, region, nodes, step]) };
             match lower_bound.first().and_then(|lower_bound| lower_bound.parse().ok()) {
                 // The other files record only that the duration has not ended.
                 Some(lower_bound) => row.replace(query, MetricValue::AtLeast(lower_bound)),
@@ -115,16 +121,15 @@ impl MetricReader<'_> {
     }
 }
 
-/// Parses the cells of a table row into a query. Returns `None` if this build has no such metric.
-pub(super) fn parse_query(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
+/// Parses the cells of a table row that say which operations it covers.
+pub(super) fn parse_filter([window, group, region, nodes, step]: [&str; 5]) -> QueryFilter {
     let non_empty = |name: &str| (!name.is_empty()).then(|| name.to_string());
-    let narrow = QueryFilter {
+    QueryFilter {
         window: non_empty(window).filter(|name| name != "all"),
         client: non_empty(group).or(non_empty(region).map(|name| format!("{REGION_PREFIX}{name}"))),
         nodes: non_empty(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
         step: non_empty(step),
-    };
-    Some(Query { metric: Metric::from_path(metric)?, narrow })
+    }
 }
 
 fn to_metric_value(number: f64) -> MetricValue {

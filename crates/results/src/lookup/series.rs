@@ -9,7 +9,7 @@ use dynamo_sim_core::measure::{Distribution, Metric, MetricValue};
 use dynamo_sim_scenario::show::check_series;
 use dynamo_sim_scenario::values::duration_text;
 
-use super::runs::parse_query;
+use super::runs::parse_filter;
 use super::tidy_tables::TidyTable;
 use super::{LookupError, MetricReader};
 use crate::command::assignments;
@@ -101,7 +101,8 @@ impl MetricReader<'_> {
             let at_ms = from.parse().ok()?;
             if at_ms == 0.0 {
                 runs.insert((setting, seed));
-                current = parse_query(metric, ["", group, region, nodes, ""])
+                current = Metric::from_path(metric)
+                    .map(|metric| Query { metric, narrow: parse_filter(["", group, region, nodes, ""]) })
                     .map(|query| self.canonical_series_query(&query));
                 // A run may have recorded one series under two names.
                 current.take_if(|query| {

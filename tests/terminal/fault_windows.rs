@@ -58,7 +58,7 @@ fn partition_leaves_earlier_latency_intact_and_shows_failure_rate() {
             .unwrap()
     };
     assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
-    assert!(screen.lines().count() <= 33, "{screen}");
+    assert!(screen.lines().count() <= 36, "{screen}");
 
     assert!(place.run_ok("plot out --format svg").starts_with("./figures/out-fault-trade-off.svg"));
     let figure = svg(&place, "fault-trade-off");

@@ -23,10 +23,13 @@ struct Shown {
     range: [f64; 2],
 }
 
-fn wide_output(place: &Folder, command: &str) -> String {
-    let output = place.command(command).env("COLUMNS", "400").output().unwrap();
-    assert!(output.status.success(), "{}", combined_output(&output));
-    combined_output(&output)
+/// Sweeps `s.json`, and returns its screen at a width that wraps no table.
+fn wide_screen(place: &Folder) -> String {
+    place.run_ok("sweep s.json -o out -q");
+    let styled = Results::open(place.join("out")).unwrap().text(400);
+    let mut pieces = styled.split('\u{1b}');
+    let first = pieces.next().unwrap();
+    first.to_string() + &String::from_iter(pieces.map(|piece| piece.split_once('m').unwrap().1))
 }
 
 fn tidy_values(place: &Folder) -> Tidy {
@@ -155,7 +158,7 @@ fn check_overview(place: &Folder, tidy: &Tidy, shown: &[Shown], has_grids: bool,
         names.push(name);
     }
 
-    let caption = wide_output(place, "plot out --figure overview --no-title --format svg -o .").to_lowercase();
+    let caption = place.assert_exit("plot out --figure overview --no-title --format svg -o .", 0, &[]).to_lowercase();
     for heading in shown.iter().map(|number| number.heading.to_lowercase()) {
         let panel = if heading.starts_with("failed") { "failed" } else { heading.split(' ').next().unwrap() };
         let is_omitted = caption
@@ -177,7 +180,7 @@ fn compare_views(seed: u64) -> usize {
         file["sweep"]["axes"] = json!({ "r": [1, 3], "w": [1, 2] });
     }
     let place = folder(&[("s.json", &file.to_string())]);
-    let screen = wide_output(&place, "sweep s.json -o out");
+    let screen = wide_screen(&place);
     let context = format!("seed {seed}: {file}\n{screen}");
     place.run_ok("report out -o page.html");
     let page = embedded_data(&place.read("page.html"));
@@ -224,7 +227,7 @@ fn harm_in_one_group_of_one_setting_is_on_the_screen() {
         file["duration"] = "4500ms".into();
         file["clients"].as_array_mut().unwrap().push(json!({ "name": "z", "rate": "15/s" }));
         file["sweep"] = json!({ "axes": { "clients.z.timeout": ["1s", "1us", "2s"] } });
-        let screen = wide_output(&folder(&[("s.json", &file.to_string())]), "sweep s.json");
+        let screen = wide_screen(&folder(&[("s.json", &file.to_string())]));
         assert!(
             screen.contains("`z`, with") && screen.contains("timeout=1us: 100% of"),
             "seed {seed}: {file}\n{screen}"

@@ -34,7 +34,7 @@ fn small_client_group_is_shown_if_settings_differ_for_it() {
 #[ignore = "slow"]
 fn failures_on_both_sides_of_partition_are_shown() {
     let place = copy_fixtures(&["headlines"]);
-    place.assert_exit("sweep a1.json --seeds 1 -o out", 0, &["small 61.7% 61.9%", "large 36.9% 38%", "violations"]);
+    place.assert_exit("sweep a1.json --seeds 1 -o out", 0, &["`small`", "61.8%", "37.4% for `large`", "violations"]);
     let summary = place.json("out/summary.json");
     let [small, large] = ["small", "large"].map(|side| {
         let outcome = super::table_parser::outcome(&summary, 0, "all", side);

@@ -218,18 +218,18 @@ fn longer_settle_is_not_advised_if_sync_may_never_finish() {
 
 #[test]
 #[ignore = "slow"]
-fn table_and_figure_share_window_and_report_highlights_harms() {
+fn grid_figure_and_report_share_the_window_of_a_fault() {
     let place = inputs();
     let screen = place.run_ok("sweep nrw.json -o out");
-    assert_eq!(cell(&screen, "3 3 1", "n2 down", "failed gets").text, "40%");
+    let during = screen.split("N=3, n2 down").nth(1).expect(&screen);
+    assert!(during.lines().nth(3).is_some_and(|line| line.contains("R=3") && line.contains("40% fail")), "{screen}");
     place.run_ok("plot out --figure fault-trade-off --text -o figure.svg");
     let figure = place.read("figure.svg").replace('\n', "");
     assert!(figure.contains(">40%<") && !figure.contains(">20%<") && !figure.contains(">10%<"), "{figure}");
 
     place.run_ok("report out -o report.html");
     let page = place.read("report.html");
-    // The 18 settings have a row each before the fault. During it, the seventh to ninth have N=3 and R=3.
-    assert!(page.contains(r#""harmed":[24,25,26,"#) && page.contains(r#""unseen":"No lost writes seen.""#));
+    assert!(page.contains(r#""40% fail""#) && page.contains("No lost writes seen."));
 }
 
 #[test]

@@ -147,7 +147,9 @@ fn compare_grids(screen: &str, summary: &Json) -> usize {
                 } else {
                     let stat = heading.trim_start_matches("get ");
                     let ms = |w| {
-                        if stat == "max" {
+                        if stat == "max" && failure_rate(operations(outcome_for_w(w), "get")) > Some(0.01) {
+                            Some(f64::INFINITY)
+                        } else if stat == "max" {
                             stored_value(outcome_for_w(w), heading, true)?.or(Some(f64::INFINITY))
                         } else {
                             percentile_with_failures(outcome_for_w(w), "get", stat)

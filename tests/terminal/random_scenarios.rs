@@ -116,7 +116,11 @@ fn check(seed: u64) -> usize {
         assert!(screen.lines().all(|line| line.chars().count() <= width), "{screen}");
         let entries = parse_entries(&screen);
         let windows = if has_fault { &["before", "during", "after"][..] } else { &["all"] };
-        for (key, slice) in slices.iter().filter(|(key, _)| windows.contains(&&key[1][..])) {
+        // A sweep has no rows for groups. `four_views` tests its line about the worst.
+        let has_row = |[setting, window, group]: &[String; 3]| {
+            windows.contains(&&window[..]) && (setting.is_empty() || group.is_empty())
+        };
+        for (key, slice) in slices.iter().filter(|(key, _)| has_row(key)) {
             for number in required_cells(slice, &slices[&[key[0].clone(), windows[0].into(), String::new()]]) {
                 assert!(
                     contains_cell(&entries, key, &number),

@@ -35,6 +35,10 @@ impl Scenario {
             Target::Metric => self.limited_symptom(start)?,
             Target::Step(_) => return None,
         };
+        // An isolated script puts values that are already merged, so it would fail with the right merge too.
+        if case.is_regression_test && symptom.is_about_returning_items() {
+            return None;
+        }
         let is_stopped = &|| self.host.is_stopped();
         let examiner = Examiner { files: self.loader(), symptom: &symptom, is_stopped };
         let config = examiner.config(start)?;

@@ -209,10 +209,10 @@ fn figures_of_quorums_and_faults_show_their_intervals_with_a_key() {
     let fault = r#"script=[{"at":"3s","for":"1s","crash":"n1"}]"#;
     let axes = r#"sweep.axes={"r":[1,2,5],"w":[1,3]}"#;
     folder.run_ok(&format!("sweep s.json --set {fault} --set {axes} --set series=[\"ops.rate\"] -q -o out"));
-    for name in ["trade-off", "quorums", "fault-trade-off", "fault-quorums", "fault-availability", "availability"] {
+    for name in ["trade-off", "quorums", "fault-trade-off", "fault-quorums", "fault-availability"] {
         assert_error_bars(&folder, &format!("--figure {name} --percentile 99"));
     }
-    for options in ["--figure stale-reads", "--figure failures", "--y quorum"] {
+    for options in ["--figure availability", "--figure stale-reads", "--figure failures", "--y quorum"] {
         assert_error_bars(&folder, options);
     }
 

@@ -134,16 +134,15 @@ fn all_fault_phases_use_same_percentile() {
 
 #[test]
 #[ignore = "slow"]
-fn zero_shows_upper_limit_unless_guaranteed() {
+fn zero_names_its_runs_unless_guaranteed() {
     let folder = copy_fixtures(&["numbers"]);
     folder.run_ok("sweep rw.json -o rw");
     folder.run_ok("plot rw --y stale.fraction --baseline r=1 --where w=1 --kind table -o ratios.md");
     let table = folder.read("ratios.md");
     assert!(table.contains("| 3 | never | 0 |"), "{table}");
-    // If none of three runs has a stale read, the 95 % interval has the upper limit 1 − 0.025^(1/3) = 70.8 %.
     for options in ["--x r --by w", "--x r --by w --window before", "--x r --by w --kind heatmap"] {
         folder.run_ok(&format!("plot rw --y stale.fraction {options} -o zeros.svg"));
-        assert!(folder.read("zeros.svg").contains("70.8%"), "{options}");
+        assert!(folder.read("zeros.svg").contains("no occurrence in 3 runs"), "{options}");
     }
 }
 

@@ -17,7 +17,7 @@ fn show_figures_come_first_and_show_hides_no_outcome_or_file() {
         &shown,
         "sweep cut.json -o out",
         0,
-        &["for east", "east 100%", "--figure outage,speed,scorecard-in-before"],
+        &["for east", "`east`, with N=3 R=2 W=2: 100%", "--figure outage,speed,scorecard-in-before"],
     );
     assert!(screen.contains("get P") && screen.contains("failed"), "{screen}");
     assert_eq!(plain.json("out/manifest.json")["digests"], shown.json("out/manifest.json")["digests"]);

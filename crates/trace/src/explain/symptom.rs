@@ -127,6 +127,11 @@ impl Symptom {
         matches!(self.counted, Counted::Failures(..))
     }
 
+    /// Returns whether the events are removed items that return.
+    pub fn is_about_returning_items(&self) -> bool {
+        matches!(self.counted, Counted::Resurrections { .. })
+    }
+
     /// Returns the harm that is closest to it.
     pub fn harm(&self) -> Option<CheckHarmKind> {
         use CheckHarmKind::*;

@@ -81,8 +81,8 @@ impl<'a> Columns<'a> {
     }
 }
 
-/// Returns the outcomes of a sweep, if it has enough operations for rates.
+/// Returns the outcomes of a sweep, if it has enough operations for rates, or varies R and W.
 pub(crate) fn loaded_outcomes(sweep: &SweepSummary) -> &[Outcome] {
-    let has_load = !sweep.is_script() && sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);
-    if has_load { &sweep.outcomes } else { &[] }
+    let has_load = sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);
+    if !sweep.is_script() && (has_load || GridLayout::new(sweep).is_some()) { &sweep.outcomes } else { &[] }
 }

@@ -48,6 +48,17 @@ fn nines_of_another_version_are_backed_up() {
 }
 
 #[test]
+fn repeated_nines_keeps_files_that_only_resemble_its_own() {
+    let folder = project();
+    folder.run_ok(&format!("{NINES} -o out"));
+    folder.write("out/loss-7.json", "mine");
+    folder.write("out/nines-against-n-old.svg", "mine");
+    let before = folder.files("out");
+    folder.run_ok(&format!("{NINES} -o out"));
+    assert_eq!(folder.files("out"), before);
+}
+
+#[test]
 fn plain_nines_leaves_simulated_episodes_alone() {
     let folder = project();
     folder.run(&format!("{NINES} --budget 20"));

@@ -1,5 +1,6 @@
 //! Writes estimates of durability and availability into a directory.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use dynamo_sim_results::command::quoted;
@@ -51,7 +52,7 @@ impl Scenario {
         destination.existing = existing;
         destination.reports_overwrites = reports_overwrites;
         let path = destination.path();
-        for name in result_files(path) {
+        for name in sorted_entries(path).unwrap_or_default().iter().filter(|name| is_generated_file(name)) {
             self.check_output(&path.join(name))?;
         }
 
@@ -116,20 +117,28 @@ fn read_contents(path: &Path, loaded: &Loaded, goal: &EpisodeOptions) -> FolderC
         EarlierResults::OtherBuild { .. } => Some(format!("the `nines` results of {build}")),
         EarlierResults::Same | EarlierResults::Unknown => None,
     };
-    FolderContents { results, files: result_files(path), loss, interrupted_sweep: None }
+    FolderContents { results, files: result_files(path, &earlier), loss, interrupted_sweep: None }
 }
 
-/// Returns the names of the files in a folder that estimates may have, starting with the summary.
-fn result_files(path: &Path) -> Vec<String> {
-    let generated = sorted_entries(path).unwrap_or_default().into_iter().filter(|name| is_generated_file(name));
-    [SUMMARY.into(), TABLE.into()].into_iter().chain(generated).collect()
+/// Returns the names of the files that belong to the estimates in a folder, starting with their summary, `earlier`.
+fn result_files(path: &Path, earlier: &Json) -> Vec<String> {
+    let mut generated = BTreeSet::new();
+    for setting in earlier["settings"].as_array().into_iter().flatten() {
+        generated.insert(format!("loss-{}.json", setting["setting"]));
+        for (axis, _) in setting["values"].as_object().into_iter().flatten() {
+            generated.extend(["svg", "png"].map(|extension| format!("nines-against-{axis}.{extension}")));
+        }
+    }
+    let present = sorted_entries(path).unwrap_or_default().into_iter().filter(|name| generated.contains(name));
+    [SUMMARY.into(), TABLE.into()].into_iter().chain(present).collect()
 }
 
-/// Returns whether `nines_into` may have written a file with this name: a scenario that demonstrates data loss
+/// Returns whether `nines_into` may write a file with this name: its tables, a scenario that demonstrates data loss
 /// (`loss-N.json`), or a figure.
 fn is_generated_file(name: &str) -> bool {
     let number = name.strip_prefix("loss-").and_then(|rest| rest.strip_suffix(".json"));
-    number.is_some_and(|number| number.parse::<u32>().is_ok())
+    [SUMMARY, TABLE].contains(&name)
+        || number.is_some_and(|number| number.parse::<u32>().is_ok())
         || name.starts_with("nines-against-") && (name.ends_with(".svg") || name.ends_with(".png"))
 }
 

@@ -22,6 +22,18 @@ fn control_characters_in_labels_and_keys_are_escaped() {
 }
 
 #[test]
+fn label_with_a_line_break_stays_in_its_row() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }],
+      "sweep": { "axes": [{ "name": "site", "points": [{ "label": "north\nsouth", "set": { "r": 1 } },
+        { "label": "west", "set": { "r": 3 } }] }] } }"#;
+    let folder = folder(&[("x.json", scenario)]);
+    for options in ["", "--details", "--format markdown"] {
+        let screen = folder.run_ok(&format!("sweep x.json {options}"));
+        assert!(screen.contains(r"north\nsouth") && !screen.contains("north\nsouth"), "{screen}");
+    }
+}
+
+#[test]
 fn labels_in_csv_files_are_escaped_against_formula_injection() {
     let folder = folder(&[("x.json", LABELLED)]);
     folder.assert_exit("run x.json -o out", 1, &[]);

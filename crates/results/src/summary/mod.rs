@@ -707,13 +707,20 @@ impl SweepSummary {
         !notices.is_empty()
     }
 
-    /// Returns the summary for display, without `answer` if that is hidden.
+    /// Returns the summary for display: without `answer` if that is hidden, and with each label on one line.
     pub fn for_display(&self) -> Cow<'_, SweepSummary> {
+        let mut shown = Cow::Borrowed(self);
         if self.is_answer_hidden {
-            Cow::Owned(SweepSummary { answer: None, ..self.clone() })
-        } else {
-            Cow::Borrowed(self)
+            shown.to_mut().answer = None;
         }
+        if self.axes.iter().flat_map(|axis| &axis.values).any(|label| label.contains(char::is_control)) {
+            let SweepSummary { axes, settings, .. } = shown.to_mut();
+            let of_settings = settings.iter_mut().flat_map(|setting| &mut setting.values.0).map(|(_, label)| label);
+            for label in axes.iter_mut().flat_map(|axis| &mut axis.values).chain(of_settings) {
+                *label = dynamo_sim_data::text::escape_control_chars(label).into();
+            }
+        }
+        shown
     }
 
     /// Returns whether every run of a setting ended with an error of the simulator or of a policy.

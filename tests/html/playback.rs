@@ -436,6 +436,10 @@ fn playback_opens_at_the_time_of_any_violation() {
         let Some((time, _)) = rest.split_once("\n      at ").and_then(|(_, rest)| rest.split_once(':')) else {
             continue;
         };
+        // A violation of the final state has no time of its own.
+        if time.starts_with("the end") {
+            continue;
+        }
         times.push(dynamo_sim::parse::duration(time).unwrap().as_secs_f64() * 1e3);
         folder.run_ok(&format!("trace x.json {expect} --format html -o x.html"));
         pages.push(folder.read("x.html"));

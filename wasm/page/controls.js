@@ -94,7 +94,8 @@ export function single(source) {
   if (!text.isVaried(REPLICATION)) return source;
   const at = (text.get(["script"]) ?? []).findIndex((step) => step.name === "crash");
   const gone = [["sweep"], ["expect"], ["show"], ["series"], ...(at < 0 ? [] : [["script", at]])];
-  return gone.reduce((rest, path) => rest.with(path, undefined), text).text;
+  const about = `${text.get(["about"]) ?? ""} This is one setting of the example's sweep; the controls choose another.`.trim();
+  return gone.reduce((rest, path) => rest.with(path, undefined), text).with(["about"], about).text;
 }
 
 /** A scenario with these seeds, so that its file gives the same runs. `own` are those that it has now. */

@@ -26,7 +26,7 @@ export function ofRun({ summary: json, seeds, digest, seconds, page }) {
   const labelOf = ({ figure, title }) => (figures.filter((other) => other.title === title).length > 1 ? `${title} (${figure})` : title);
   const files = [
     { label: "Report", file: "report", text: page, formats: ["HTML"] },
-    ...(summary.columns?.length > 0 && summary.settings ? [{ label: "Table", file: "table", formats: ["CSV", "Markdown", "LaTeX"] }] : []),
+    ...(summary.settings ? [{ label: "Table", file: "table", formats: ["CSV", "Markdown", "LaTeX"] }] : []),
     ...figures.map((one) => ({ label: labelOf(one), file: one.figure, figure: one.figure, formats: ["SVG", "PNG", "CSV"] })),
   ];
   // The reason for `all` begins with the property.

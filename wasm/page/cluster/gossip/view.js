@@ -65,9 +65,9 @@ function findings(recording, until) {
   return [...(hasNews || judged.length === 0 ? [spread(recording, time)] : []), ...judged].join(" ");
 }
 
-/** The verdicts that have changed since the action before. Heartbeats are gossiped between the rounds. */
+/** The verdicts that have changed between this action and the next. Heartbeats are gossiped between the rounds. */
 function verdicts(recording, action) {
-  const [before, after] = [recording.actionsBefore(action.at).at(-1)?.at ?? 0, action.at].map((time) => knowledge(recording, time));
+  const [before, after] = [action.at - 0.5, recording.endOf(action)].map((time) => knowledge(recording, time));
   const down = recording.actionsBefore(action.at + 1);
   const changed = (subject, isSuspected) => after.filter(({ name, suspects }, node) => (
     !isDownAfter(down, name) && suspects.includes(subject) === isSuspected && before[node].suspects.includes(subject) !== isSuspected));
@@ -93,7 +93,7 @@ function textsOn(recording, action) {
   const reason = isLeftToCrashed ? "a crashed node learns nothing until it restarts"
     : `peers are chosen at random, and no call ${cutAfter(past) ? "crosses the split" : "carried new information"}`;
   const time = recording.endOf(action);
-  const newlyJudged = judgements(recording, time).filter((text) => text.startsWith("All") && !judgements(recording, past.at(-1)?.at ?? 0).includes(text));
+  const newlyJudged = judgements(recording, time).filter((text) => text.startsWith("All") && !judgements(recording, action.at - 0.5).includes(text));
   return [...learnt, ...(isStuck ? [`Nobody learnt of a join: ${reason}.`] : []), ...(past.some(isNews) ? [spread(recording, time)] : []), ...newlyJudged];
 }
 

@@ -53,6 +53,8 @@ export default {
     // Phi exceeds 2 only after 2 ln 10 = 4.6 mean intervals of silence.
     const whileDown = await rounds(10);
     assert.deepEqual([whileDown[1], whileDown.at(-1)], [0, 4]);
+    const [, afterSummary, ...repeats] = (await text(".steps")).split("All running members know that B is down");
+    assert.deepEqual([/considers? B down/.test(afterSummary), repeats.length], [false, 0]);
     await picture("gossip-crash");
     await page.setViewportSize({ width: 375, height: 667 });
     await picture("gossip-crash-375");

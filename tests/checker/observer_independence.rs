@@ -11,6 +11,7 @@ use dynamo_sim_core::measure::Recorder;
 use dynamo_sim_core::protocol::{NodeEvent, operation_of};
 use dynamo_sim_core::workload::OpKind;
 use dynamo_sim_scenario::build::run_config;
+use dynamo_sim_scenario::generate::{Additions, Swarm};
 use dynamo_sim_scenario::load;
 use dynamo_sim_scenario::source::Memory;
 
@@ -94,6 +95,20 @@ fn restricted_checker_has_the_same_metrics_and_verdicts() {
         lost_initial_values += whole.1.lost_initial_values.unwrap_or(0);
     }
     assert!(violated > 0 && lost_initial_values > 0, "{violated}, {lost_initial_values}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn restricted_checker_has_the_same_metrics_in_random_clusters() {
+    let source = crate::common::profile_source();
+    let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
+    for seed in 200..260 {
+        let config = crate::common::build_run_config(&swarm.loaded(seed).unwrap(), 0, seed);
+        let [mut whole, mut restricted] = [(); 2].map(|()| Checker::new(&config, CheckerOptions::default()));
+        restricted.restrict_to([]);
+        cluster::run(&config, &mut [&mut whole, &mut restricted]);
+        assert_eq!(format!("{:?}", restricted.finish().1), format!("{:?}", whole.finish().1), "seed {seed}");
+    }
 }
 
 /// An independent oracle that keeps every version of a run, and counts the acknowledged writes lost at the end.

@@ -150,7 +150,7 @@ fn percentiles_agree_in_terminal_markdown_and_html() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn page_opens_on_differing_window_and_counts_divergent_keys() {
+fn page_opens_on_the_compared_window_and_counts_divergent_keys() {
     let dir = folder(&[]);
     crate::common::copy(&root().join("tests/data/headlines"), dir.path());
     dir.run_ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
@@ -163,7 +163,7 @@ fn page_opens_on_differing_window_and_counts_divergent_keys() {
     let (seen, run) = (eval_in_pages(&pages, script), dir.json("run/summary.json"));
     let left = format!("{} keys", run["metrics"]["sync.keys_behind"]);
     assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
-    assert_eq!(seen[1], "during the faults");
+    assert_eq!(seen[1], "before the first fault");
 }
 
 #[test]

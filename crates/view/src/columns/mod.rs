@@ -11,7 +11,6 @@ pub(crate) mod worst_clients;
 
 use dynamo_sim_campaign::harms::CheckHarmKindExt;
 use dynamo_sim_core::check::Query;
-use dynamo_sim_core::measure::Stat;
 use dynamo_sim_results::Column;
 use dynamo_sim_results::outcomes::{OPERATIONS_MIN, Outcome, Window, windows};
 use dynamo_sim_results::summary::SweepSummary;
@@ -74,26 +73,6 @@ impl<'a> Columns<'a> {
         let is_set_by_axis = |column: &Column| column.leads && sweep.mechanisms.contains(column);
         unnamed.retain(|column| is_set_by_axis(column) && !metrics::differs(sweep, column));
         Columns { named, measures, others, unchanged: unnamed, windows, rows, grids }
-    }
-
-    /// Returns the window in which the settings differ most in a percentile. Maxima also differ by chance.
-    pub(crate) fn window_of_widest_latency_gap(&self) -> Option<Window> {
-        let (mut widest, mut widest_gap) = (None, 0.0);
-        for &measure in &self.measures {
-            for &window in &self.windows {
-                let rows = measures::in_window(&self.rows, window);
-                if measure.latency().is_none_or(|(_, stat)| stat == Stat::Max) || !measures::differs(measure, &rows) {
-                    continue;
-                }
-                let mut values = measures::values(measure, &rows);
-                values.sort_by(f64::total_cmp);
-                let gap = values[values.len() - 1] - values[0];
-                if gap > widest_gap {
-                    (widest, widest_gap) = (Some(window), gap);
-                }
-            }
-        }
-        widest
     }
 
     /// Returns the named metrics, followed by the others.

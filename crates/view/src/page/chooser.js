@@ -36,8 +36,8 @@ this.numbered = new Map(this.settings.map((setting) => [setting.setting, setting
     this.spread = `${isEven && isNumber(summary.level) ? `${plain(Math.round(summary.level * 1000) / 10)} % ` : ""}confidence interval of the median`;
     const hasLatency = (window) => DATA.latency_windows.includes(window);
 const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.test(metric));
-    // As the answer has it, or else where the settings differ most, or as the frontier has it.
-    const window = bound ? bound.window : DATA.differing_window ?? this.frontier?.window;
+    // As the answer has it, or else the frontier.
+    const window = (bound || this.frontier)?.window;
     this.latency = hasLatency(window) ? window : "all";
     this.latencies = [...new Set([...Object.keys(LATENCIES).filter(hasLatency), this.latency])];
     this.withFailures = Boolean(bound || DATA.seen?.grids);

@@ -6,7 +6,6 @@ use crate::outcome_tables::metrics::{metrics_sheet, others_sheet};
 use std::path::Path;
 
 use dynamo_sim_core::measure::humanize::capitalize;
-use dynamo_sim_results::outcomes::Window;
 use dynamo_sim_results::reader::{Results, RunFiles, SweepFiles, Table};
 use dynamo_sim_results::summary::SweepSummary;
 use dynamo_sim_results::{Cause, StoredError};
@@ -111,7 +110,6 @@ fn add_tables(data: &mut Json, sweep: &SweepSummary, is_choice: bool) {
     }
 
     let chosen = Columns::choose(sweep);
-    data["differing_window"] = chosen.window_of_widest_latency_gap().map(Window::key).into();
     data["named"] = sheet_json(metrics_sheet(sweep, &chosen.named));
     data["others"] = sheet_json(others_sheet(sweep, &chosen));
     let Some(grids) = Grids::new(sweep, &chosen) else {

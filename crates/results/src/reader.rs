@@ -22,7 +22,35 @@ use super::{histograms, upgrade};
 pub struct Table {
     header: Vec<String>,
     columns: ColumnIndex,
-    rows: Vec<StringRecord>,
+    rows: Vec<Cells>,
+}
+
+/// The cells of a row. Most have a few bytes, so the 64-bit offsets of a `StringRecord` would outweigh their text.
+#[derive(Clone, PartialEq, Debug)]
+struct Cells {
+    text: Box<str>,
+    /// Where each cell starts in `text`, and where the last one ends.
+    bounds: Box<[u32]>,
+}
+
+impl Cells {
+    /// Returns `None` if the row has 4 GiB or more.
+    fn from_record(record: &StringRecord) -> Option<Cells> {
+        let mut bounds = Vec::with_capacity(record.len() + 1);
+        bounds.push(0);
+        for index in 0..record.len() {
+            bounds.push(u32::try_from(record.range(index)?.end).ok()?);
+        }
+        Some(Cells { text: record.as_slice().into(), bounds: bounds.into() })
+    }
+
+    fn get(&self, index: usize) -> Option<&str> {
+        self.text.get(*self.bounds.get(index)? as usize..*self.bounds.get(index + 1)? as usize)
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &str> {
+        self.bounds.windows(2).map(|bounds| &self.text[bounds[0] as usize..bounds[1] as usize])
+    }
 }
 
 impl Table {
@@ -32,26 +60,22 @@ impl Table {
         let mut reader = csv::Reader::from_reader(text);
         let header = reader.headers().map_err(|error| Cause::Csv(error).at_line(path, 1))?;
         let header: Vec<String> = header.iter().map(String::from).collect();
-        // The reader's records have spare capacity, which would nearly double the memory of a wide table.
-        let compact = |record: StringRecord| {
-            let mut copy = StringRecord::with_capacity(record.as_slice().len(), record.len());
-            copy.extend(&record);
-            copy.set_position(record.position().cloned());
-            copy
-        };
-        let rows =
-            reader.records().map(|record| record.map(compact)).collect::<Result<Vec<_>, _>>().map_err(|error| {
-                let line = line(error.position());
-                Cause::Csv(error).at_line(path, line)
-            })?;
-        for row in &rows {
-            for (column, cell) in header.iter().zip(row) {
+        let mut rows = Vec::new();
+        let mut record = StringRecord::new();
+        while reader.read_record(&mut record).map_err(|error| {
+            let line = line(error.position());
+            Cause::Csv(error).at_line(path, line)
+        })? {
+            for (column, cell) in header.iter().zip(&record) {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {
                     let column = column.clone();
                     let cell = cell.chars().take(40).collect();
-                    return Err(Cause::NotANumber { column, cell }.at_line(path, line(row.position())));
+                    return Err(Cause::NotANumber { column, cell }.at_line(path, line(record.position())));
                 }
             }
+            rows.push(
+                Cells::from_record(&record).ok_or_else(|| Cause::DamagedLine.at_line(path, line(record.position())))?,
+            );
         }
         Ok(Table { columns: ColumnIndex::from_header(&header), header, rows })
     }
@@ -92,7 +116,7 @@ fn is_total_column(name: &str) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
     table: &'a Table,
-    cells: &'a StringRecord,
+    cells: &'a Cells,
 }
 
 impl<'a> Row<'a> {

@@ -167,8 +167,9 @@ fn words_of_the_readme_expand_to_their_fields() {
     let in_cluster = [
         [json!({ "hinted_handoff": false }), json!({ "hints": "off" })],
         [json!({ "vnodes": 16 }), json!({ "ring": { "random_tokens": { "per_node": 16 } } })],
-        [json!({ "vector_clocks": true }), json!({ "versioning": "vector_clock" })],
-        [json!({ "vector_clocks": "off" }), json!({ "versioning": "last_write_wins" })],
+        [json!({ "vector_clocks": true }), json!({ "versioning": { "vector_clock": {} } })],
+        [json!({ "vector_clocks": "off" }), json!({ "versioning": { "last_write_wins": {} } })],
+        [json!({ "vnodes": 2, "ring": null }), json!({ "ring": { "random_tokens": { "per_node": 2 } } })],
         [json!({ "versioning": "vector_clocks" }), json!({ "versioning": "vector_clock" })],
     ];
     let step = |action: &str| json!({ "script": [{ "at": "0s", action: [["n1", "n2"], ["n3", "n4"]] }] });
@@ -189,25 +190,75 @@ fn words_of_the_readme_expand_to_their_fields() {
     }
 
     let both = scenario(&json!({ "hints": "on", "hinted_handoff": "off" }), &none).to_string();
-    crate::common::folder(&[("a.json", &both)]).assert_refused("validate a.json", 2, "hinted_handoff");
+    crate::common::folder(&[("a.json", &both)]).assert_exit("validate a.json", 2, &["hinted_handoff", "`hints`"]);
 }
 
 #[test]
 fn words_of_the_readme_work_in_overrides_and_axes() {
     let file = r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 4 }, "clients": [{ "rate": "50/s" }] }"#;
     let folder = crate::common::folder(&[("a.json", file)]);
-    let expanded = |set: &str| folder.run_ok(&format!("validate a.json --expand --set cluster.{set}"));
+    let expanded = |set: &str| folder.run_ok(&format!("validate a.json --expand --set {set}"));
     for [short, full] in [
         ["hinted_handoff=off", "hints=off"],
         ["hinted_handoff.ttl=1s", "hints.ttl=1s"],
         ["vnodes=16", "ring.random_tokens.per_node=16"],
-        ["vector_clocks=off", "versioning=last_write_wins"],
+        ["vector_clocks=off", "versioning.last_write_wins={}"],
+        ["vector_clocks.max_entries=4", "versioning.vector_clock.max_entries=4"],
     ] {
         assert_eq!(expanded(short), expanded(full));
+        assert_eq!(expanded(&format!("cluster.{short}")), expanded(full));
     }
     let digests = |axis: &str, out: &str| {
-        folder.run_ok(&format!("sweep a.json --seeds 1 --axis cluster.{axis}=2,16 -o {out}"));
+        folder.run_ok(&format!("sweep a.json --seeds 1 --axis {axis}=2,16 -o {out}"));
         Vec::from_iter(folder.table(&format!("{out}/runs.csv")).iter().map(|run| run["digest"].clone()))
     };
     assert_eq!(digests("vnodes", "short"), digests("ring.random_tokens.per_node", "full"));
+    for [field, one, two] in [["vnodes", "1", "2"], ["hinted_handoff.ttl", "1s", "2s"]] {
+        folder.assert_exit(&format!("run a.json --set {field}={one} --axis {field}={one},{two}"), 2, &["no effect"]);
+    }
+}
+
+/// An alias changes only what it stands for, however the base spells it and wherever the change is written.
+#[test]
+fn words_of_the_readme_keep_the_other_settings_of_a_mechanism() {
+    let long = json!({ "nodes": 4, "hints": { "ttl": "7s" }, "ring": { "random_tokens": { "per_node": 8 } },
+        "versioning": { "vector_clock": { "max_entries": 3 } } });
+    let short =
+        json!({ "nodes": 4, "hinted_handoff": { "ttl": "7s" }, "vnodes": 8, "vector_clocks": { "max_entries": 3 } });
+    let changes = [
+        ("hinted_handoff", json!(true), "hints", long["hints"].clone()),
+        ("hinted_handoff", json!(false), "hints", json!("off")),
+        ("hints", json!(false), "hints", json!("off")),
+        ("vnodes", json!(2), "ring", json!({ "random_tokens": { "per_node": 2 } })),
+        ("vnodes", json!(null), "ring", json!(null)),
+        ("vector_clocks", json!(true), "versioning", long["versioning"].clone()),
+        ("vector_clocks", json!(false), "versioning", json!({ "last_write_wins": {} })),
+        ("versioning", json!("dotted"), "versioning", json!("dotted")),
+    ];
+    let file = |cluster: &Json| json!({ "version": 2, "duration": "1s", "cluster": cluster }).to_string();
+    let only_cluster = |loaded: dynamo_sim_scenario::Loaded| loaded.settings[0].spec.cluster.clone();
+    for (name, value, field, result) in changes {
+        let mut expected = long.clone();
+        expected[field] = result;
+        let expected = only_cluster(load_text(&file(&expected), &[]));
+        for base in [&long, &short] {
+            let child = json!({ "extends": "base.json", "cluster": { name: value } }).to_string();
+            let folder = crate::common::folder(&[("base.json", &file(base)), ("child.json", &child)]);
+            let mut texts = vec![
+                folder.run_ok("validate child.json --expand"),
+                folder.run_ok(&format!(
+                    "validate base.json --expand --set {name}={}",
+                    value.to_string().replace('"', "")
+                )),
+            ];
+            if !value.is_null() {
+                texts.push(
+                    json!({ "version": 2, "duration": "1s", "cluster": base, "sweep": { name: [value] } }).to_string(),
+                );
+            }
+            for text in texts {
+                assert_eq!(only_cluster(load_text(&text, &[])), expected, "{name}={value} in {text}");
+            }
+        }
+    }
 }

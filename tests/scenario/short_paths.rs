@@ -79,7 +79,7 @@ fn guessed_mechanism_setting_gets_valid_fix() {
         ("read_repair=0.1", "read_repair.chance", "0.1"),
         ("phi_threshold=4", "detector.phi.threshold", "4"),
         ("ring.per_node=8", "ring.equal_partitions.per_node", "8"),
-        ("vector_clocks=off", "versioning", "last_write_wins"),
+        ("vclocks=off", "versioning", "last_write_wins"),
     ] {
         folder.assert_exit(&format!("validate a.json --set {guess}"), 2, &[&format!("`cluster.{path}` to `{value}`")]);
         folder.run_ok(&format!("validate a.json --set {path}={value}"));

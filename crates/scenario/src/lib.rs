@@ -232,11 +232,10 @@ impl<'a> Draft<'a> {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = parse_override_value(value, &origin);
             draft.overrides.push(path, value, &node);
-            let field = if source.dialect().short_forms == ShortFormRule::Object {
-                path.clone()
-            } else {
-                shorthand::short_forms::target_path(&node, path, &draft.tree, &draft.schema)
-            };
+            let (mut field, node) = shorthand::aliases::resolve(path, node, &draft.tree, &draft.schema);
+            if source.dialect().short_forms != ShortFormRule::Object {
+                field = shorthand::short_forms::target_path(&node, &field, &draft.tree, &draft.schema);
+            }
             if value.contains(',') {
                 draft
                     .comma_overrides

@@ -19,7 +19,7 @@ use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings};
 use super::policies::PolicySet;
 use super::shared_schema;
-use super::shorthand::short_forms;
+use super::shorthand::{aliases, short_forms};
 use super::source::{Dialect, Source, allows_comments};
 use super::spec::{invalidate_origins, percentiles};
 use super::syntax::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
@@ -287,6 +287,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, SourceMap), Err
     let rule = SwitchRule::new(source.dialect(), version.and_then(|version| version.to_json().as_f64()) == Some(1.0));
     let mut layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
         remove_fields(&mut tree, &[FIELD]);
+        aliases::replace_in_objects(&SchemaCursor::new(&schema, [&*schema]), &mut tree);
         if file > 0 {
             remove_fields(&mut tree, &NOT_INHERITED);
             rebase_data_files(&mut tree, false, &path);

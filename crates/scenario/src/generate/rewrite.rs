@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::display::pretty_print;
 use crate::errors::Errors;
 use crate::generate::edit::rename_files;
-use crate::shorthand::normalize;
+use crate::shorthand::{aliases, normalize, short_forms};
 use crate::source::{Source, new_errors};
 use crate::syntax::json::{self, Origin};
 use crate::{apply_override, parse_override_value, schema};
@@ -28,8 +28,8 @@ pub fn rewrite_with_overrides(
     normalize::normalize_tree(&mut tree, &schema);
     for (path, value) in overrides {
         let origin = Origin::Command(format!("{path}={value}").into());
-        let value = parse_override_value(value, &origin);
-        let field = crate::shorthand::short_forms::target_path(&value, path, &tree, &schema);
+        let (field, value) = aliases::resolve(path, parse_override_value(value, &origin), &tree, &schema);
+        let field = short_forms::target_path(&value, &field, &tree, &schema);
         if let Err(message) = apply_override(&mut tree, &field, value, source, &schema) {
             errors.error_at(path.clone(), &origin, message);
             return Err(errors);

@@ -2,7 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
+use super::normalize::normalize_path;
 use crate::syntax::json::{Entry, Node, Value};
+use crate::syntax::path_lookup;
 use crate::syntax::schema_cursor::SchemaCursor;
 
 /// The schema type of an object, an alias in it, and the field that the alias stands for.
@@ -16,6 +18,13 @@ const ALIASES: [(&str, &str, &str); 7] = [
     ("ClientGroup", "region", "location"),
 ];
 
+/// Returns the field for which `name` is an alias in the type that `shapes` describes.
+pub(crate) fn field_of(shapes: &SchemaCursor<'_>, name: &str) -> Option<&'static str> {
+    let (.., field) =
+        ALIASES.iter().find(|(object, alias, _)| alias.eq_ignore_ascii_case(name) && shapes.is_type(object))?;
+    Some(field)
+}
+
 /// Replaces the aliases in `node`, whose type `shapes` describes. Does not recurse.
 ///
 /// An alias stays if its field is also set, or if its value has no meaning, so that the decoder reports it.
@@ -25,14 +34,18 @@ pub(super) fn replace(shapes: &SchemaCursor<'_>, node: &mut Node) {
             return replace_word(node, alias, field);
         };
         let is_named = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
-        entries.retain(|entry| !is_named(entry, alias) || entry.node.value != Value::Null || shapes.is_choice());
+        let is_null = |entry: &Entry| entry.node.value == Value::Null;
+        if entries.iter().any(|entry| is_named(entry, alias)) {
+            entries.retain(|entry| !(is_named(entry, field) && is_null(entry)));
+        }
         let has_field = entries.iter().any(|entry| is_named(entry, field));
+        entries.retain(|entry| !(has_field && is_named(entry, alias) && is_null(entry)));
         for entry in entries {
             if is_named(entry, "faults") {
                 replace_word(&mut entry.node, alias, field);
             } else if is_named(entry, alias)
                 && !has_field
-                && let Some(value) = value_for(field, &entry.node)
+                && let Some(value) = value_or_null_for(field, &entry.node)
             {
                 entry.name = field.to_string();
                 entry.node = value;
@@ -41,11 +54,49 @@ pub(super) fn replace(shapes: &SchemaCursor<'_>, node: &mut Node) {
     }
 }
 
+/// Replaces the aliases in `node` and its objects, so that two files can be merged field by field. Lists are not merged.
+pub(crate) fn replace_in_objects(shapes: &SchemaCursor<'_>, node: &mut Node) {
+    replace(shapes, node);
+    let Value::Map(entries) = &mut node.value else { return };
+    for entry in entries {
+        if let Some(name) = shapes.field_name(&entry.name) {
+            replace_in_objects(&shapes.field(name), &mut entry.node);
+        }
+    }
+}
+
 /// Returns the field and the value that a path's `segment` stands for, if it is an alias in the type that `shapes`
 /// describes. `value` is null unless the segment is the last.
 pub(super) fn in_path(shapes: &SchemaCursor<'_>, segment: &str, value: &Node) -> Option<(&'static str, Node)> {
-    let (.., field) = ALIASES.iter().find(|(object, alias, _)| *alias == segment && shapes.is_type(object))?;
+    let field = field_of(shapes, segment)?;
     Some((field, value_for(field, value)?))
+}
+
+/// Returns the path and the value that an override or an axis sets in `tree`. If an alias selects the variant that is
+/// already in use, as `vector_clocks=on` may, the other fields of that variant stay.
+pub(crate) fn resolve(path: &str, value: Node, tree: &Node, schema: &Json) -> (String, Node) {
+    let normalized = normalize_path(path, schema);
+    if let Some(field) = normalized.strip_prefix("cluster.vector_clocks.") {
+        return (format!("cluster.versioning.vector_clock.{field}"), value);
+    }
+    let (parent, name) = normalized.rsplit_once('.').unwrap_or_default();
+    let shapes = parent.split('.').fold(SchemaCursor::new(schema, [schema]), |shapes, segment| shapes.descend(segment));
+    let Some(field) = field_of(&shapes, name) else { return (path.into(), value) };
+    let Some(mut converted) = value_or_null_for(field, &value) else { return (path.into(), value) };
+
+    let target = format!("{parent}.{field}");
+    // An object that the user wrote replaces the whole value, as at any other path.
+    if !matches!(value.value, Value::Map(_))
+        && let Value::Map(variants) = &mut converted.value
+        && let [variant] = &mut variants[..]
+        && let Some(Node { value: Value::Map(existing), .. }) =
+            path_lookup::get(tree, &format!("{target}.{}", variant.name))
+    {
+        for entry in existing {
+            variant.node.set_if_absent(&entry.name, entry.node.clone());
+        }
+    }
+    (target, converted)
 }
 
 /// Replaces an alias that is written as a bare word, alone or in a list.
@@ -57,17 +108,23 @@ fn replace_word(node: &mut Node, alias: &str, field: &str) {
     }
 }
 
-/// Converts the value of an alias to that of its field.
+fn value_or_null_for(field: &str, node: &Node) -> Option<Node> {
+    if node.value == Value::Null { Some(node.clone()) } else { value_for(field, node) }
+}
+
+/// Converts the value of an alias to that of its field. A variant becomes an object, so that it merges with a base's.
 fn value_for(field: &str, node: &Node) -> Option<Node> {
-    let text = |text: &str| Some(Node::new(Value::Text(text.into()), node.origin.clone()));
+    let variant = |name: &str| Some(Node::empty_map(node.origin.clone()).wrap_in(name));
     match (field, &node.value) {
         ("ring", Value::Number(_)) => Some(node.clone().wrap_in("per_node").wrap_in("random_tokens")),
         ("versioning", Value::Map(_)) => Some(node.clone().wrap_in("vector_clock")),
-        ("versioning", Value::Bool(true)) => text("vector_clock"),
-        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("on") => text("vector_clock"),
-        ("versioning", Value::Bool(false)) => text("last_write_wins"),
-        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("off") => text("last_write_wins"),
-        ("location", Value::Text(region)) => text(&format!("region:{region}")),
+        ("versioning", Value::Bool(true)) => variant("vector_clock"),
+        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("on") => variant("vector_clock"),
+        ("versioning", Value::Bool(false)) => variant("last_write_wins"),
+        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("off") => variant("last_write_wins"),
+        ("location", Value::Text(region)) => {
+            Some(Node::new(Value::Text(format!("region:{region}")), node.origin.clone()))
+        }
         ("ring" | "versioning" | "location", _) => None,
         _ => Some(node.clone()),
     }

@@ -2,6 +2,6 @@
 //!
 //! `normalize` uses the schema to normalise letter case and short forms before decoding, so no other code handles them.
 
-mod aliases;
+pub(crate) mod aliases;
 pub(crate) mod normalize;
 pub(crate) mod short_forms;

@@ -60,6 +60,9 @@ pub fn with_omitted_prefix(path: &str) -> Option<String> {
     if let Some(field) = cluster.field_name(first) {
         return Some(format!("cluster.{field}{rest}"));
     }
+    if aliases::field_of(&cluster, first).is_some() {
+        return Some(format!("cluster.{}{rest}", first.to_ascii_lowercase()));
+    }
     let field = cluster.field("replication").field_name(first)?;
     Some(format!("cluster.replication.{field}{rest}"))
 }

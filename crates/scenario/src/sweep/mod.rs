@@ -14,6 +14,8 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::overrides::paths;
 use super::overrides::switches::{SwitchRule, kept_settings_at};
+use super::shorthand::aliases;
+use super::shorthand::normalize::normalize_path;
 use super::shorthand::short_forms::{MAX_AXES, expand_path, has_other_fields, target_path};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::syntax::json::{Node, Origin, Value};
@@ -274,8 +276,9 @@ pub(super) fn combination_with_rules(
             paths::set_explicit
         };
         for (path, node) in point_assignments(axis, point_index, &value, &origin) {
-            let mut field = target_path(&node, path, &tree, schema);
-            if field != path && rules(axis).replaces_objects {
+            let (long_path, node) = aliases::resolve(path, node, &tree, schema);
+            let mut field = target_path(&node, &long_path, &tree, schema);
+            if field != long_path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
                     cx.notice(NoticeKind::Input, format!(
                         "sweep.axes.{}: in version 1, a shorthand value replaces all of {path} and resets its other \
@@ -283,10 +286,10 @@ pub(super) fn combination_with_rules(
                         axis.name
                     ));
                 }
-                field = path.into();
+                field = long_path;
             }
             if let Some(override_origin) =
-                paths::get(&tree, &field).and_then(|value| shadowed_override(axis, path, value))
+                paths::get(&tree, &field).and_then(|value| shadowed_override(axis, path, value, schema))
                 && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
             {
                 let reason =
@@ -327,11 +330,12 @@ fn switches_on(axis: &Axis, path: &str, tree: &Node, schema: &Json) -> bool {
 
 /// Returns the origin of a command-line override that has no effect because every point of the axis sets the same
 /// field.
-fn shadowed_override(axis: &Axis, path: &str, existing: &Node) -> Option<Origin> {
+fn shadowed_override(axis: &Axis, path: &str, existing: &Node, schema: &Json) -> Option<Origin> {
     let origin = &existing.origin;
     let Origin::Command(text) = origin else { return None };
-    let is_same_path =
-        text.split_once('=').is_some_and(|(assigned_path, _)| expand_path(assigned_path).eq_ignore_ascii_case(path));
+    let is_same_path = text
+        .split_once('=')
+        .is_some_and(|(assigned_path, _)| normalize_path(assigned_path, schema).eq_ignore_ascii_case(path));
     let is_set_by_all_points =
         axis.points.iter().flatten().all(|point| point.set.iter().any(|(assigned_path, _)| assigned_path == path));
     if is_same_path && is_set_by_all_points { Some(origin.clone()) } else { None }

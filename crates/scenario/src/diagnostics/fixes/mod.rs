@@ -28,7 +28,7 @@ use crate::defaults::with_defaults;
 use crate::errors::{DecodeError, DecodeErrorKind, Errors};
 use crate::metrics::requirement;
 use crate::name_table::NameTable;
-use crate::shorthand::normalize;
+use crate::shorthand::{aliases, normalize};
 use crate::spec::Spec;
 use crate::syntax::json::{Node, Origin, Value};
 use crate::syntax::schema_cursor::SchemaCursor;
@@ -387,6 +387,14 @@ impl Fixer<'_> {
 
     /// Explains why a value that looks like a short form is not a valid one.
     fn short_form_message(&self, error: &DecodeError) -> Option<String> {
+        let (name, parent) = error.segments.split_last()?;
+        let root = SchemaCursor::new(self.schema, [self.schema]);
+        if let Some(field) = aliases::field_of(&root.descend_path(parent), name)
+            && node_at(&self.tree, parent).is_some_and(|object| object.get_non_null(field).is_some())
+            && node_at(&self.tree, &error.segments).is_some_and(|node| matches!(node.origin, Origin::File { .. }))
+        {
+            return Some(format!("this is a short form of `{field}`, which is also set; keep only one of them"));
+        }
         match &error.segments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["expect", _] => {
                 let text = node_at(&self.tree, &error.segments)?.as_text()?;

@@ -586,3 +586,9 @@ fn output_fits_in_100_columns() {
     assert!(long.is_empty(), "{long:#?}");
     assert!(output.contains("\nw=1  n=3  r=1\n"), "{output}");
 }
+
+#[test]
+fn prediction_without_a_ladder_points_to_what_the_model_omits() {
+    let output = predict(SMALL, &["--trials", "1000", "--no-simulation"]).expect("it can be predicted");
+    assert!(output.contains("disks") && output.contains("--ladder"), "{output}");
+}

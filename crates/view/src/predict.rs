@@ -119,7 +119,7 @@ pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> Str
         write_ladder(&mut out, row, options);
         terminal::write_notices(&mut out, "", row.notes.iter(), title.width);
     }
-    if rows.iter().any(|row| row.simulated.is_some() && row.ladder.is_empty()) {
+    if rows.iter().any(|row| row.predicted.is_some() && row.ladder.is_empty()) {
         let omissions = "The model has only the delays between nodes. The simulation adds the clients' own hop, disks, \
                          queues, timeouts, faults and repair; `--ladder` shows what each changes.";
         out.push('\n');

@@ -141,6 +141,7 @@ fn check_overview(place: &Folder, tidy: &Tidy, shown: &[Shown], has_grids: bool,
         return assert!(combined_output(&drawn).contains("differ"), "{context}");
     }
     let mut names = Vec::new();
+    let mut panels = Vec::new();
     for point in place.table("f.csv") {
         let label = point["y_label"].split(" (").next().unwrap();
         let heading = match label.strip_suffix(" latency") {
@@ -156,17 +157,25 @@ fn check_overview(place: &Folder, tidy: &Tidy, shown: &[Shown], has_grids: bool,
         let (value, y) = (values[&point["setting"].parse().unwrap()], point["y"].parse::<f64>().unwrap());
         assert!((value - y).abs() <= 1e-4 * value, "{point:?}: {value}\n{context}");
         names.push(name);
+        panels.push((label.to_lowercase(), phase));
     }
 
     let caption = place.assert_exit("plot out --figure overview --no-title --format svg -o .", 0, &[]).to_lowercase();
-    for heading in shown.iter().map(|number| number.heading.to_lowercase()) {
+    for number in shown {
+        let heading = number.heading.to_lowercase();
         let panel = if heading.starts_with("failed") { "failed" } else { heading.split(' ').next().unwrap() };
         let is_omitted = caption
             .split("not drawn, but")
             .nth(1)
             .is_some_and(|rest| rest.contains(panel) || rest.contains("throughput"));
         let is_drawn = measure_name(&heading, has_grids).is_none_or(|name| names.contains(&name));
-        assert!(is_drawn || caption.contains(&heading) || is_omitted, "{heading}: {caption}\n{context}");
+        // A statistic may exist only in phases that have no panel. That of the whole run has only what the phases lack.
+        let phases =
+            Vec::from_iter(panels.iter().filter(|(label, _)| label.starts_with(panel)).map(|(_, phase)| *phase));
+        let has_panel = number.phase != "all" && phases.contains(&&*number.phase);
+        let is_in_other_phase = !phases.is_empty() && !has_panel && caption.contains("other phases");
+        let is_named = caption.contains(&heading) || is_omitted || is_in_other_phase;
+        assert!(is_drawn || is_named, "{heading} in {}: {caption}\n{context}", number.phase);
     }
 }
 

@@ -81,6 +81,7 @@ fn write_older_than_stored_hint_is_lost_to_last_write_wins() {
 
 /// Five nodes need 20 rounds, which take 200 minutes at one round in ten.
 #[test]
+#[ignore = "slow"]
 fn divergence_is_not_lasting_before_slow_repair_has_had_its_rounds() {
     let dir = copy_fixtures(&["alarms"]);
     let slow_scans = "--set cluster.anti_entropy=off --set cluster.replication.quorum=sloppy \

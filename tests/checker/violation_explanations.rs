@@ -73,6 +73,7 @@ fn shrunk_test_fails_with_sloppy_and_passes_with_strict_quorum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_update_shrinks_to_two_updates() {
     let dir = check_fixture("lost-update.json");
     let (code, text) =

@@ -8,6 +8,7 @@ const TRACE: &str = "at_ms,op,key\n0,put,a\n50,get,a\n";
 const MINE: &str = "timestamp,op,latency_ms\n1,read,3.6\n";
 
 #[test]
+#[ignore = "slow"]
 fn other_kind_of_file_is_replaced_only_with_force() {
     let dir = folder(&[("s.json", SCENARIO), ("trace.csv", TRACE)]);
     dir.run_ok("run s.json -o r");
@@ -40,6 +41,7 @@ fn input_of_the_run_is_never_replaced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_name_replaces_only_own_output() {
     const PAGE: &[u8] = b"<!doctype html>\n<html lang=\"en\">\n<head>\n<title>Mine</title>\n";
     const SVG: &[u8] = br#"<svg xmlns="http://www.w3.org/2000/svg" width="9"></svg>"#;

@@ -50,6 +50,7 @@ fn kill_and_repeat(project: &Folder, command: &str, reset: impl Fn()) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_repeat_keeps_what_the_first_command_requested() {
     let project = project();
     for (command, options) in

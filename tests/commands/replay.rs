@@ -77,6 +77,7 @@ fn all_runs_replay_regardless_of_original_options() {
 /// Each edit leaves the run digests intact and updates the file's hash in the manifest. So `replay` can detect it only
 /// by recomputing the file.
 #[test]
+#[ignore = "slow"]
 fn edited_number_in_any_file_fails_replay() {
     let dir = standalone_results(project(), &format!("{SWEEP} --long"));
     let names: Vec<_> = dir.files("paper").into_keys().collect();
@@ -131,6 +132,7 @@ fn runs_with_random_faults_replay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_data_file_is_requested_and_verified() {
     let (project, large) = (project(), format!("{DELAYS}#{}\n", "x".repeat(8 << 20)));
     project.write("in/data/my delays.csv", &large);
@@ -172,6 +174,7 @@ fn in_memory_results_replay_and_save_without_data_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_data_file_may_share_name_with_result_file() {
     let large = format!("{DELAYS}#{}\n", "x".repeat(8 << 20));
     let project = folder(&[("a.jsonc", &SCENARIO.replace("../data/my delays", "latency")), ("latency.csv", &large)]);

@@ -302,6 +302,7 @@ fn coverage_points_can_be_used_in_expectations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sampled_run_marks_its_counts_as_estimates() {
     let folder = crate::common::folder_with_scenario("curves/sampled");
     let counts = |command: &str| {

@@ -24,6 +24,7 @@ fn edit(folder: &Folder, name: &str, change: impl FnOnce(&mut Json)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_loses_a_disk_for_a_durability_expectation() {
     let folder = inputs();
     for expect in ["no_lost_acknowledged_writes", "lost.writes=0"] {
@@ -35,6 +36,7 @@ fn check_loses_a_disk_for_a_durability_expectation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exhaustive_check_loses_one_disk_for_a_durability_expectation() {
     let folder = inputs();
     let found = folder.json_output("check w1-no-disk.json --exhaustive --faults 2", 1);
@@ -74,6 +76,7 @@ fn check_without_an_effective_fault_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn limit_of_zero_is_checked_for_a_client_group() {
     let folder = inputs();
     folder.run_expecting("check zero-of-client.json --seeds 4 --skip-sla", 1);

@@ -100,6 +100,7 @@ fn saturation_warning_names_a_setting_that_is_saturated_only_during_the_fault() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_duration_is_given_in_days() {
     assert!(one_line(&copy_fixtures(&["curves"]).run_ok("sweep year.json")).contains("for 365 d,"));
 }

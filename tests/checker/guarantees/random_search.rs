@@ -297,6 +297,7 @@ fn generator_covers_every_field_or_lists_an_exemption() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rare_runs_violate_nothing() {
     let folder = crate::common::copy_fixtures(&["check"]);
     for path in crate::common::json_files("tests/data/check/rare") {

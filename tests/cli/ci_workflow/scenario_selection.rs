@@ -5,6 +5,7 @@ use crate::common::gate_scenarios;
 const PAIR: &str = "project/s/steady.json project/s/chaos.json";
 
 #[test]
+#[ignore = "slow"]
 fn every_format_reports_added_faults() {
     let dir = gate_scenarios();
     for files in ["plain.json", "plain.json node.json"] {

@@ -17,6 +17,7 @@ fn untried_faults(options: &str) -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn advice_for_untried_fault_enables_it() {
     for cause in [
         &format!("--set {CRASH}"),

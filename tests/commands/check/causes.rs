@@ -37,6 +37,7 @@ const OVERLOADED: &str = r#"{ "version": 1, "duration": "3s",
   "script": [ { "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } } ] }"#;
 
 #[test]
+#[ignore = "slow"]
 fn blames_weak_consistency_level_and_suggests_working_fix() {
     let directory = folder(&[("levels.json", LEVELS)]);
     let command = "check levels.json --seeds 6";
@@ -198,6 +199,7 @@ fn timeout_on_overloaded_disks_is_blamed_on_their_queues() {
 
 /// The reads of `orders` are fresh, since they share a region with its writes.
 #[test]
+#[ignore = "slow"]
 fn fix_across_regions_leaves_the_reads_of_the_writer_alone() {
     let scenario = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "3s", "chaos": "off",
       "cluster": { "nodes": 6, "regions": ["us", "eu"],

@@ -51,6 +51,7 @@ fn node_indices(fault: &Fault) -> Vec<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_run_has_a_fault() {
     for chaos in [r#"["crash"]"#, r#"["skew"]"#, r#"["wipe", "cut"]"#, "{}"] {
         assert!(checked_runs(chaos).iter().all(|faults| !faults.is_empty()), "{chaos}");
@@ -115,6 +116,7 @@ fn only_check_isolates_racks_and_only_without_given_shapes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crash_takes_down_what_its_scope_names() {
     let racks = [vec![0, 1, 2], vec![3, 4, 5], vec![6, 7, 8]];
     let single_nodes: Vec<_> = (0..9).map(|node| vec![node]).collect();

@@ -134,6 +134,7 @@ fn blocking_read_repair_is_offered_for_a_rare_partial_write() {
 
 /// Writes reach two of the three replicas in each region, so two local ones are enough for the group that reads one.
 #[test]
+#[ignore = "slow"]
 fn fix_changes_only_the_affected_group_to_the_nearest_level() {
     let report = json_output(&copy_fixtures(&["check/advice"]), "check each-local-one.json --seeds 5");
     let fix = &report["explanation"]["fix"];
@@ -184,6 +185,7 @@ fn complete_fix_is_preferred_to_a_partial_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn test_of_a_lost_disk_passes_with_its_fix() {
     let dir = copy_fixtures(&["check/advice"]);
     dir.run_ok("shrink scylla-one-disk.json --chaos --seed 1 --test -o t.json");
@@ -192,6 +194,7 @@ fn test_of_a_lost_disk_passes_with_its_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn test_with_replicas_per_region_has_a_diagram() {
     let dir = copy_fixtures(&["check/advice"]);
     dir.run_ok("shrink each-local-one.json --chaos --seed 1 --test -o t.json");

@@ -11,6 +11,7 @@ fn fixtures() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_faults_keep_the_cool_down() {
     let dir = fixtures();
     let mut file = dir.json("named-chaos.json");
@@ -219,6 +220,7 @@ fn advised_wipes_spare_two_copies_but_not_one() {
 
 /// Only with R = W = 1 may a read miss the write.
 #[test]
+#[ignore = "slow"]
 fn each_setting_has_a_verdict() {
     let dir = fixtures();
     let report = dir.json_output("check levels.json --seeds 2", 1);

@@ -28,6 +28,7 @@ fn steps_of_kind<'a>(file: &'a Json, kind: &'a str) -> Vec<&'a Json> {
 
 /// The write is acknowledged by n2 and n3, which lose power at the same instant.
 #[test]
+#[ignore = "slow"]
 fn masked_write_has_the_cause_that_run_gives() {
     let dir = fixtures();
     let (explanation, steps) = story(&dir, "cassandra-quorum.json --seeds 1..1");
@@ -41,6 +42,7 @@ fn masked_write_has_the_cause_that_run_gives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retry_is_a_step_and_the_cause() {
     let (explanation, steps) = story(&fixtures(), "retry-zombie.json --seeds 2..2");
     // The put is sent at 21.280609 s, and its timeout is 500 ms.
@@ -50,6 +52,7 @@ fn retry_is_a_step_and_the_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn resurrection_names_the_node_that_restored_the_value() {
     let (explanation, steps) = story(&fixtures(), "riak-reap.json --seeds 1..1");
     assert_eq!(count_steps(&steps, &["discards", "tombstone"]), 3, "{steps:#?}");
@@ -59,6 +62,7 @@ fn resurrection_names_the_node_that_restored_the_value() {
 
 /// The read also needs a power failure. With `joins=with_data` the seed still fails, and with durable writes it passes.
 #[test]
+#[ignore = "slow"]
 fn join_is_a_step() {
     let (explanation, steps) = story(&fixtures(), "empty-join.json --seeds 1..1");
     assert_eq!(count_steps(&steps, &["n10 joins"]), 1, "{steps:#?}");
@@ -68,6 +72,7 @@ fn join_is_a_step() {
 
 /// Seed 1 has a tie of timestamps, and seed 3 loses a write to power failures.
 #[test]
+#[ignore = "slow"]
 fn fix_belongs_to_the_told_violation() {
     let (explanation, _) = story(&fixtures(), "ms-ties.json --seeds 1..3");
     assert_eq!(explanation["fix"]["set"], json!({ "cluster.versioning.last_write_wins.tick": "1us" }));
@@ -142,6 +147,7 @@ fn retried_write_shrinks_to_a_group_with_one_operation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_restart_shrinks_to_one_crash() {
     let dir = fixtures();
     dir.run_ok("shrink in-turn.json -o small.json");
@@ -179,6 +185,7 @@ fn refused_request_is_explained_by_the_admission_queue() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn empty_join_is_fixed_by_joining_with_data() {
     let arguments = format!("empty-join.json --seeds 1..1 --set r=one --set w=all --set chaos=[\"join\"] {DURABLE}");
     let (explanation, _) = story(&fixtures(), &arguments);

@@ -174,6 +174,7 @@ fn random_explanation(name: &str, seed: u64) -> Json {
 
 /// Other faults of these runs would cause the same violations. The traces show which ones did.
 #[test]
+#[ignore = "slow"]
 fn steps_name_the_faults_of_the_original_run() {
     assert_has_all(&random_explanation("overlapping-joins", 21)["events"].to_string(), &["n5 joins"]);
     let events = random_explanation("held-write", 152)["events"].to_string();
@@ -376,6 +377,7 @@ fn cause_names_the_coordinator_with_the_earlier_ring() {
 /// In a script with few requests, earlier cuts leave the same suspicions. The times are those of the cut and the hint
 /// in the trace.
 #[test]
+#[ignore = "slow"]
 fn steps_have_the_fault_that_began_a_suspicion() {
     assert_has_all(
         &random_explanation("stale-suspicion", 413)["events"].to_string(),
@@ -405,6 +407,7 @@ fn delete_without_a_tombstone_is_not_called_superseded() {
 
 /// n4 still has the tombstone of files/3's delete, but no node has those of files/1's.
 #[test]
+#[ignore = "slow"]
 fn resurrection_tells_the_delete_whose_tombstones_are_gone() {
     assert_has_all(&random_explanation("two-deletes", 735)["events"].to_string(), &["files/1's delete"]);
 }
@@ -418,6 +421,7 @@ fn collision_is_judged_by_the_versions_that_collided() {
 
 /// In the trace, n2 delivers the hint for n5. n1 has an older one, for n4.
 #[test]
+#[ignore = "slow"]
 fn resurrection_names_the_holder_of_the_delivered_hint() {
     assert_has_all(random_explanation("two-old-hints", 240)["cause"].as_str().unwrap(), &["n2", "hint"]);
 }

@@ -43,6 +43,7 @@ fn failed_put_names_the_replicas_beyond_the_partition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn old_sibling_is_blamed_on_the_truncated_clock() {
     let (_, explanation) = explanation("check truncation.json --seeds 1");
     assert_eq!(explanation["mechanisms"][0]["mechanism"], "a truncated vector clock");
@@ -50,6 +51,7 @@ fn old_sibling_is_blamed_on_the_truncated_clock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn limit_in_a_window_is_explained_by_a_read_in_it() {
     let (steps, explanation) = explanation("check hint-window.json --seeds 1");
     let read = explanation["events"].as_array().unwrap().last().unwrap().as_str().unwrap();

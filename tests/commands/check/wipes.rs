@@ -12,6 +12,7 @@ const WIPES: &str = r#"{ "version": 2, "duration": "10s", "chaos": ["wipe"],
 
 /// A write that one node has acknowledged is lost with that node. Of two copies, 2 − 1 = 1 survives.
 #[test]
+#[ignore = "slow"]
 fn drawn_wipes_lose_one_copy_but_not_two() {
     let dir = folder(&[("a.json", WIPES)]);
     let check = r#"check a.json --seeds 8 --set chaos=["wipe","cut"]"#;

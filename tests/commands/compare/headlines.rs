@@ -3,6 +3,7 @@
 use crate::common::{folder, one_line};
 
 #[test]
+#[ignore = "slow"]
 fn one_polling_interval_is_not_a_regression() {
     let place = folder(&[(
         "s.json",

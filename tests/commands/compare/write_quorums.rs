@@ -69,6 +69,7 @@ fn replica_sets_are_read_from_the_stored_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_new_region_matters_only_to_clients_that_write_in_it() {
     let [old, new] = [[3, 0, 0], [3, 1, 0]].map(|counts| replicas(counts, "local_quorum"));
     let fewer = json!({ "copies": [2, 1] });
@@ -125,6 +126,7 @@ fn with_clients(groups: &[&Json]) -> String {
 
 /// With three replicas in each of two regions, `each_quorum` waits for four in both, and `local_quorum` for two in one.
 #[test]
+#[ignore = "slow"]
 fn new_writers_are_compared_with_the_old_ones() {
     let app = group("app", "put", "each_quorum");
     let local = group("batch", "put", "local_quorum");

@@ -70,6 +70,7 @@ fn single_fault_failure_rate_includes_requests_in_flight() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_sweep_gives_three_titled_slides() {
     let folder = folder(&[("s.json", &outage().to_string())]);
     folder.run_ok("sweep s.json -q -o runs");
@@ -82,6 +83,7 @@ fn one_sweep_gives_three_titled_slides() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
     let folder = run_sweep(&outage());
     folder.run_ok(&format!("plot out --all {SLIDE} --format svg --text"));

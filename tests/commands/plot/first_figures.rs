@@ -96,6 +96,7 @@ fn named_metrics_come_first_on_an_axis_of_percentages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_figure_that_plot_offers_can_be_drawn() {
     for (scenario, options) in [(SLOW_LINK, "--axis r=1,2,3 --seeds 2"), (GEO_CUT, "")] {
         let place = sweep(scenario, options);

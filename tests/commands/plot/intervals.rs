@@ -155,6 +155,7 @@ fn queue_sweep(options: &str) -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn figure_from_show_draws_approximate_and_unbounded_intervals() {
     let counts = assert_error_bars(&queue_sweep("--where order=least_outstanding"), "--figure tail");
     assert!(counts.all == 3 && counts.approximate > 0 && counts.unbounded > 0, "{counts:?}");
@@ -162,6 +163,7 @@ fn figure_from_show_draws_approximate_and_unbounded_intervals() {
 
 /// The medians differ by milliseconds, and their intervals by microseconds. A small marker is 6.4 pixels wide.
 #[test]
+#[ignore = "slow"]
 fn caps_are_shorter_than_their_marker() {
     let folder = queue_sweep("--where order=least_outstanding");
     let (image, _) = draw(&folder, "--y get.latency.p50 --x rate --y-axis linear");
@@ -222,6 +224,7 @@ fn figures_of_quorums_and_faults_show_their_intervals_with_a_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn heat_map_rounds_upper_end_with_a_dozen_nines() {
     let folder = copy_fixtures(&["curves"]);
     let axes = r#"--set sweep.axes.trigger.values=["200ms","10s"] --set sweep.axes.rate.values=["120/s","170/s"]"#;

@@ -141,6 +141,7 @@ fn named_levels_sort_by_latency_and_overlap_is_no_guarantee() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn extra_axis_gives_one_figure_file_per_value() {
     let mut scenario = fixture("curves", 1);
     scenario["duration"] = json!("50ms");

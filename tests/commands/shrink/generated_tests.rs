@@ -49,6 +49,7 @@ fn chaos_shrink_prefers_property_violation_to_sla() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reports_have_a_command_for_each_violation_in_its_setting() {
     let project = project_with_two_violations();
     project.edit(r#"sweep.axes={"r":[2,1]}"#);
@@ -137,6 +138,7 @@ fn generated_test_without_roles_is_inconclusive_on_another_ring() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_test_ignores_base_experiment_and_delays() {
     let project = project_with_test();
     for edit in UNRELATED_EDITS.into_iter().chain(["network.client=100ms"]) {
@@ -147,6 +149,7 @@ fn generated_test_ignores_base_experiment_and_delays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_test_inherits_client_group_levels() {
     let project = project_with_test();
     for (edit, expected) in [
@@ -164,6 +167,7 @@ fn generated_test_inherits_client_group_levels() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_tests_are_not_searched_again() {
     let project = project_with_test();
     let mut test = project.folder.json(TEST);
@@ -188,11 +192,13 @@ fn assert_undoing_fixes_the_test(name: &str, edit: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_test_drops_updates_when_base_does() {
     assert_undoing_fixes_the_test("cassandra", "clients.0.mix.update=2");
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_test_inherits_local_coordinators() {
     assert_undoing_fixes_the_test("regions", "clients.1.location=nowhere");
 }

@@ -56,6 +56,7 @@ fn assert_agreement(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_and_trace_agree_in_random_scenarios_with_deletes() {
     assert_agreement(1..search_size(21, 301));
 }

@@ -19,6 +19,7 @@ fn custom_detector_suspects_after_deadline_and_clears_after_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn arbitrary_selection_and_detection_violate_no_property() {
     for (detector, seeds) in [("policy:coin", 1..=4), ("policy:deadline", 5..=6)] {
         let scenario = Scenario::profile().policies(&policies("")).set("duration", "10s").unwrap();

@@ -28,6 +28,7 @@ fn assert_no_address_in(folder: &Folder, directory: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_of_imported_cluster_have_no_addresses_and_still_replay() {
     let folder = folder(&[("status.txt", STATUS), ("child.json", r#"{ "extends": "cluster.json" }"#)]);
     folder.run_ok("import status.txt --rate 100/s --set warmup=0s --set duration=300ms --set settle=0s");

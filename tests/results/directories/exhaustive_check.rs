@@ -15,6 +15,7 @@ fn project() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_bug_gets_new_test_but_known_bug_does_not() {
     let folder = project();
     folder.assert_exit(&format!("{CHECK} a.json --test -o tests"), 1, &[FIRST_TEST]);

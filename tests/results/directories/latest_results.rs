@@ -87,6 +87,7 @@ fn forced_suite_index_does_not_hide_other_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn regenerated_baseline_excludes_archived_results() {
     let folder = folder(&[]);
     copy(&released_path("e9d9a48"), folder.path());

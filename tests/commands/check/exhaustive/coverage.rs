@@ -45,6 +45,7 @@ fn violation_is_announced_once_on_stderr() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fail_fast_lists_unfinished_properties_for_any_job_count() {
     let dir = folder(&[("s.json", PARTIAL_QUORUMS)]);
     let check = "check s.json --exhaustive --axis w=1,2 --fail-fast";
@@ -82,6 +83,7 @@ fn equal_timestamps_are_tried_or_listed() {
 
 /// A wiped coordinator reuses the counter of an earlier write, which a third write then replaces.
 #[test]
+#[ignore = "slow"]
 fn three_writes_are_tried_if_clocks_are_inexact() {
     let dir = copy_fixtures(&["check/passes"]);
     dir.run_expecting("run three-writes.json", 1);

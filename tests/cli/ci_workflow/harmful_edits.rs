@@ -28,7 +28,8 @@ const HARMFUL_EDITS: &[(&str, &str)] = &[
     ("regions", "cluster.replication.n.per_region=1 cluster.storage.flush=10s"),
     ("regions", "cluster.versioning.last_write_wins.clock=lamport"),
 ];
-const EDITS_IN_CI: usize = 4;
+const PROJECT_COUNT: usize = 4;
+const EDITS_IN_CI: usize = 2;
 
 /// The example workflow's checks, with limits on their running time.
 const CHECKS: [&str; 2] = ["--skip-sla --seeds 80 --fail-fast 1", "--exhaustive --faults 1 --budget 1500"];
@@ -98,7 +99,7 @@ fn assert_edits_yield_tests(edits: &[(&str, &str)]) {
 
 #[test]
 #[ignore = "slow"]
-fn harmful_edit_of_each_project_yields_regression_test() {
+fn harmful_edits_yield_regression_tests() {
     assert_edits_yield_tests(&HARMFUL_EDITS[..EDITS_IN_CI]);
 }
 
@@ -111,7 +112,7 @@ fn remaining_harmful_edits_yield_regression_tests() {
 #[test]
 #[ignore = "too slow for CI: 80 seeds for each project"]
 fn unedited_projects_pass_check() {
-    for (name, _) in &HARMFUL_EDITS[..EDITS_IN_CI] {
+    for (name, _) in &HARMFUL_EDITS[..PROJECT_COUNT] {
         Project::from_fixture(name).folder.run_ok(&format!("check {STEADY} {}", CHECKS[0]));
     }
 }

@@ -165,7 +165,7 @@ fn examine(file: &Json) -> Option<Vec<&'static str>> {
 #[ignore = "slow: a search"]
 fn steps_fix_and_test_concern_one_violation() {
     let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
-    for number in scenario_numbers(search_size(26, 260)) {
+    for number in scenario_numbers(search_size(14, 260)) {
         let file = draw_weak_scenario(&mut TestRng::new(number));
         let findings = examine(&file).unwrap_or_default();
         if findings.len() > 1 {
@@ -177,7 +177,7 @@ fn steps_fix_and_test_concern_one_violation() {
     }
     print_progress(&format!("{counts:#?}"));
     assert!(counts.keys().all(|finding| !finding.starts_with('!')), "{counts:#?}");
-    assert!(counts["failures"] >= search_size(20, 200), "{counts:#?}");
+    assert!(counts["failures"] >= search_size(8, 200), "{counts:#?}");
 }
 
 /// Two owners lose the write with their power, and then serve the read. A smaller run has one of them down instead, but

@@ -5,7 +5,7 @@ use super::project::{Project, STEADY, UNRELATED_EDITS, test_commands};
 use crate::common::{status, text};
 
 /// Pairs of a project in `tests/data/projects` and an edit to its base, in the syntax of [`Project::edit`]. CI runs the
-/// first four.
+/// first two. The first four are one of each project.
 const HARMFUL_EDITS: &[(&str, &str)] = &[
     ("dynamo", "cluster.versioning=vector_clock"),
     ("cassandra", "cluster.storage.flush=10s"),

@@ -138,7 +138,7 @@ fn advice_never_inverts_a_switch() {
         let message = errors(&scenario(&cluster, &json!({})));
         assert!(!message.contains("write `"), "{message}");
     }
-    for field in ["fsync", "vnodes"] {
+    for field in ["fsync", "virtual_nodes"] {
         let message = errors(&scenario(&json!({ field: false }), &json!({})));
         assert!(message.contains("unknown field") && !message.contains("write `"), "{message}");
     }

@@ -191,6 +191,10 @@ fn words_of_the_readme_expand_to_their_fields() {
 
     let both = scenario(&json!({ "hints": "on", "hinted_handoff": "off" }), &none).to_string();
     crate::common::folder(&[("a.json", &both)]).assert_exit("validate a.json", 2, &["hinted_handoff", "`hints`"]);
+    for (alias, expected) in [("vnodes", "tokens per node"), ("vector_clocks", "true, false")] {
+        let invalid = scenario(&json!({ alias: "many" }), &none).to_string();
+        crate::common::folder(&[("a.json", &invalid)]).assert_exit("validate a.json", 2, &[alias, expected]);
+    }
 }
 
 #[test]

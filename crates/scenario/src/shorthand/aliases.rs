@@ -19,7 +19,7 @@ const ALIASES: [(&str, &str, &str); 7] = [
 ];
 
 /// Returns the field for which `name` is an alias in the type that `shapes` describes.
-pub(crate) fn field_of(shapes: &SchemaCursor<'_>, name: &str) -> Option<&'static str> {
+pub(super) fn field_of(shapes: &SchemaCursor<'_>, name: &str) -> Option<&'static str> {
     let (.., field) =
         ALIASES.iter().find(|(object, alias, _)| alias.eq_ignore_ascii_case(name) && shapes.is_type(object))?;
     Some(field)
@@ -97,6 +97,21 @@ pub(crate) fn resolve(path: &str, value: Node, tree: &Node, schema: &Json) -> (S
         }
     }
     (target, converted)
+}
+
+/// Explains why the field `name` of `object` was not replaced, if it is an alias.
+pub(crate) fn error_message(shapes: &SchemaCursor<'_>, object: &Node, name: &str) -> Option<String> {
+    let field = field_of(shapes, name)?;
+    if value_for(field, object.get(name)?).is_some() {
+        object.get_non_null(field)?;
+        return Some(format!("this is a short form of `{field}`, which is also set; keep only one of them"));
+    }
+    let expected = match field {
+        "ring" => "the number of tokens per node, such as 16",
+        "versioning" => "true, false or an object with the settings of vector clocks",
+        _ => "the name of a region",
+    };
+    Some(format!("expected {expected}"))
 }
 
 /// Replaces an alias that is written as a bare word, alone or in a list.

@@ -388,12 +388,11 @@ impl Fixer<'_> {
     /// Explains why a value that looks like a short form is not a valid one.
     fn short_form_message(&self, error: &DecodeError) -> Option<String> {
         let (name, parent) = error.segments.split_last()?;
-        let root = SchemaCursor::new(self.schema, [self.schema]);
-        if let Some(field) = aliases::field_of(&root.descend_path(parent), name)
-            && node_at(&self.tree, parent).is_some_and(|object| object.get_non_null(field).is_some())
-            && node_at(&self.tree, &error.segments).is_some_and(|node| matches!(node.origin, Origin::File { .. }))
+        if error.kind == DecodeErrorKind::UnknownField
+            && let Some(object) = node_at(&self.tree, parent)
+            && let Some(message) = aliases::error_message(&self.root.descend_path(parent), object, name)
         {
-            return Some(format!("this is a short form of `{field}`, which is also set; keep only one of them"));
+            return Some(message);
         }
         match &error.segments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["expect", _] => {

@@ -22,26 +22,26 @@ use super::{histograms, upgrade};
 pub struct Table {
     header: Vec<String>,
     columns: ColumnIndex,
-    rows: Vec<Cells>,
+    rows: Vec<CompactRow>,
 }
 
 /// The cells of a row. Most have a few bytes, so the 64-bit offsets of a `StringRecord` would outweigh their text.
 #[derive(Clone, PartialEq, Debug)]
-struct Cells {
+struct CompactRow {
     text: Box<str>,
     /// Where each cell starts in `text`, and where the last one ends.
     bounds: Box<[u32]>,
 }
 
-impl Cells {
+impl CompactRow {
     /// Returns `None` if the row has 4 GiB or more.
-    fn from_record(record: &StringRecord) -> Option<Cells> {
+    fn from_record(record: &StringRecord) -> Option<CompactRow> {
         let mut bounds = Vec::with_capacity(record.len() + 1);
         bounds.push(0);
         for index in 0..record.len() {
             bounds.push(u32::try_from(record.range(index)?.end).ok()?);
         }
-        Some(Cells { text: record.as_slice().into(), bounds: bounds.into() })
+        Some(CompactRow { text: record.as_slice().into(), bounds: bounds.into() })
     }
 
     fn get(&self, index: usize) -> Option<&str> {
@@ -74,7 +74,8 @@ impl Table {
                 }
             }
             rows.push(
-                Cells::from_record(&record).ok_or_else(|| Cause::DamagedLine.at_line(path, line(record.position())))?,
+                CompactRow::from_record(&record)
+                    .ok_or_else(|| Cause::DamagedLine.at_line(path, line(record.position())))?,
             );
         }
         Ok(Table { columns: ColumnIndex::from_header(&header), header, rows })
@@ -116,7 +117,7 @@ fn is_total_column(name: &str) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
     table: &'a Table,
-    cells: &'a Cells,
+    cells: &'a CompactRow,
 }
 
 impl<'a> Row<'a> {

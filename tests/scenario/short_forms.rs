@@ -207,6 +207,7 @@ fn words_of_the_readme_work_in_overrides_and_axes() {
         ["hinted_handoff.ttl=1s", "hints.ttl=1s"],
         ["vnodes=16", "ring.random_tokens.per_node=16"],
         ["vector_clocks=off", "versioning.last_write_wins={}"],
+        ["vector_clocks=False", "versioning.last_write_wins={}"],
         ["vector_clocks.max_entries=4", "versioning.vector_clock.max_entries=4"],
     ] {
         assert_eq!(expanded(short), expanded(full));

@@ -130,13 +130,17 @@ fn value_or_null_for(field: &str, node: &Node) -> Option<Node> {
 /// Converts the value of an alias to that of its field. A variant becomes an object, so that it merges with a base's.
 fn value_for(field: &str, node: &Node) -> Option<Node> {
     let variant = |name: &str| Some(Node::empty_map(node.origin.clone()).wrap_in(name));
+    // The command line has no quotes that would tell `True` from text.
+    let means = |word: &str, switch: &str, boolean: &str| {
+        word.eq_ignore_ascii_case(switch) || node.origin.may_be_command_line() && word.eq_ignore_ascii_case(boolean)
+    };
     match (field, &node.value) {
         ("ring", Value::Number(_)) => Some(node.clone().wrap_in("per_node").wrap_in("random_tokens")),
         ("versioning", Value::Map(_)) => Some(node.clone().wrap_in("vector_clock")),
         ("versioning", Value::Bool(true)) => variant("vector_clock"),
-        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("on") => variant("vector_clock"),
+        ("versioning", Value::Text(word)) if means(word, "on", "true") => variant("vector_clock"),
         ("versioning", Value::Bool(false)) => variant("last_write_wins"),
-        ("versioning", Value::Text(word)) if word.eq_ignore_ascii_case("off") => variant("last_write_wins"),
+        ("versioning", Value::Text(word)) if means(word, "off", "false") => variant("last_write_wins"),
         ("location", Value::Text(region)) => {
             Some(Node::new(Value::Text(format!("region:{region}")), node.origin.clone()))
         }

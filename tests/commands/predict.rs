@@ -590,5 +590,5 @@ fn output_fits_in_100_columns() {
 #[test]
 fn prediction_without_a_ladder_points_to_what_the_model_omits() {
     let output = predict(SMALL, &["--trials", "1000", "--no-simulation"]).expect("it can be predicted");
-    assert!(output.contains("disks") && output.contains("--ladder"), "{output}");
+    assert!(["disks", "--ladder", "--no-simulation"].iter().all(|word| output.contains(word)), "{output}");
 }

@@ -120,10 +120,14 @@ pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> Str
         terminal::write_notices(&mut out, "", row.notes.iter(), title.width);
     }
     if rows.iter().any(|row| row.predicted.is_some() && row.ladder.is_empty()) {
-        let omissions = "The model has only the delays between nodes. The simulation adds the clients' own hop, disks, \
-                         queues, timeouts, faults and repair; `--ladder` shows what each changes.";
+        let is_simulated = rows.iter().any(|row| row.simulated.is_some());
+        let option = if is_simulated { "`--ladder`" } else { "`--ladder`, without `--no-simulation`," };
+        let omissions = format!(
+            "The model has only the delays between nodes. A simulation adds the clients' own hop, disks, queues, \
+             timeouts, faults and repair; {option} shows what each changes."
+        );
         out.push('\n');
-        write_paragraph(&mut out, "", 0, omissions, title.width, "");
+        write_paragraph(&mut out, "", 0, &omissions, title.width, "");
     }
     terminal::write_notices(&mut out, "\n", title.notices.iter(), title.width);
     out
